@@ -39,23 +39,6 @@ def test_node_manual_shows_programs_that_are_run(page):
         assert any(block in program for program in programs), block
 
 
-@slow
-def test_node_metrics_with_a_released_agent(run):
-    release = subprocess.check_output([ROOT / "tests/compat/released/build-release", "43d2f4c7"], text=True).strip()
-    program = """
-        import assert from 'node:assert/strict';
-        import { metrics, open } from 'holdfast-locks';
-        const store = await open('memory:');
-        await store.lock('order');
-        for (const text of [String(await store.metrics()), String(await metrics())]) {
-          assert.match(text, /_held 1.*_agents_down 0/s);
-          assert.doesNotMatch(text, /_request/);
-        }
-    """
-    run("env", f"HOLDFAST_AGENT={release}/build/cli/holdfast", "node", "--input-type=module", "-e", program,
-        cwd=PACKAGE)
-
-
 def test_node_example_of_a_test(run):
     """Vitest is a large download, so the gate runs the manual's test with node:test, which lacks only `expect`."""
     imports = """

@@ -6,7 +6,7 @@ import { HoldfastError, type ErrorCode } from './error';
 import { IdMap } from './id-map';
 import type { Launch } from './launch';
 import { Instant, Lease, monotonicNow } from './lease';
-import { agentTooOld, failure, type Feature, type Reply, type Stats } from './protocol';
+import { failure, type Reply, type Stats } from './protocol';
 import { sleep, startTimer, stopTimer, within } from './timers';
 
 const HELLO_PATIENCE = 60_000;
@@ -38,7 +38,6 @@ export class Agent {
   readonly #events: AgentEvents;
   readonly #waits = new IdMap<(answer: Answer) => void>();
   readonly #leases = new IdMap<Lease>();
-  #features: string[] = [];
   #pin?: number;
   #watchdog = HELLO_PATIENCE;
   #timer?: NodeJS.Timeout;
@@ -65,14 +64,16 @@ export class Agent {
   }
 
   #greeted(reply: Reply, launch: Launch): Reply {
-    const refusal = reply.status === 'HF_OK' ? (refuseLocalStore(reply, launch) ?? this.#openPin(reply)) : reply;
+    const refusal =
+      reply.status === 'HF_OK'
+        ? (refuseOldAgent(reply, launch) ?? refuseLocalStore(reply, launch) ?? this.#openPin(reply))
+        : reply;
     if (refusal) {
       this.#channel.abandon(refusal);
       this.#events.onHello(this, refusal);
       return refusal;
     }
     this.#watchdog = reply.watchdog;
-    this.#features = reply.features ?? [];
     this.#channel.resume();
     this.#tickWithin(this.#tickInterval);
     this.#events.onHello(this, reply);
@@ -87,18 +88,6 @@ export class Agent {
     } catch (error) {
       return failure('HF_EREFUSED', `SQLite needs an agent that shares this program's files: ${error}`);
     }
-  }
-
-  /** Valid once the agent is ready. */
-  has(feature: Feature): boolean {
-    return this.#features.includes(feature);
-  }
-
-  /** Gives the failure for a call that needs this feature, or nothing if the call can go on. */
-  async refuseWithout(feature: Feature, wish: string): Promise<Reply | undefined> {
-    const hello = await this.ready;
-    if (hello.status !== 'HF_OK') return hello;
-    return this.has(feature) ? undefined : agentTooOld(wish);
   }
 
   call(request: object): Promise<Reply> {
@@ -173,14 +162,14 @@ export class Agent {
   /** With a result, it marks the work as done, and waits out a short outage for that. */
   release(id: number, result?: string): Promise<Reply> {
     this.#leases.take(id);
-    const wait = result !== undefined && this.has('releaseWait') ? MARK_PATIENCE : undefined;
+    const wait = result === undefined ? undefined : MARK_PATIENCE;
     return this.call({ op: 'release', of: id, result, wait });
   }
 
   /** Ends all waits and leases. The agent keeps each grant until its promise ends, since its work may still run. */
   close(): void {
     for (const lease of this.#leases.values()) lease.end('closed');
-    if (this.has('stats')) void this.askForStats(); // the process's metrics include closed stores
+    void this.askForStats(); // the process's metrics include closed stores
     this.#channel.end(CLOSED);
   }
 
@@ -268,9 +257,13 @@ export class Agent {
   }
 }
 
+function refuseOldAgent({ features }: Reply, { argv: [command] }: Launch): Reply | undefined {
+  if (features?.includes('stats')) return undefined;
+  return failure('HF_EAGENT', `the agent ${command} is too old; install the agent of this client's release`);
+}
+
 function refuseLocalStore({ shared, url }: Reply, { mustBeShared }: Launch): Reply | undefined {
   if (!mustBeShared || shared === 1) return undefined;
-  if (shared === undefined) return agentTooOld('the option shared');
   const remedy = 'give open() the URL of a server, or set HOLDFAST_STORE';
   return failure('HF_EUNSUPPORTED', `the store ${url} excludes no other machine; ${remedy}`);
 }

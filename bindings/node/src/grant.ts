@@ -4,7 +4,7 @@ import { guard } from './database';
 import { monotonicNow, type Lease } from './lease';
 import { withoutStore, type Meter } from './metrics/meter';
 import type { LockOptions } from './options';
-import { agentTooOld, errorOf, failure, periodMarkOf, type PeriodMark, type Reply } from './protocol';
+import { errorOf, failure, periodMarkOf, type PeriodMark, type Reply } from './protocol';
 import { onAbort } from './signals';
 import { listNames, warnSparingly } from './warning';
 
@@ -119,7 +119,7 @@ export class Grant {
     return this.#reply.period;
   }
 
-  /** @internal An old agent gives none. */
+  /** @internal */
   get periodMark(): PeriodMark | undefined {
     return periodMarkOf(this.#reply);
   }
@@ -160,7 +160,6 @@ export class Grant {
   async extend(lease: number): Promise<void> {
     if (this.#released) throw errorOf(RELEASED_BEFORE);
     if (this.hasEnded) throw errorOf(LOST_BEFORE_EXTENSION);
-    if (!this.#agent.has('extend')) throw errorOf(agentTooOld('extend()'));
     const reply = await this.#agent.prolong(this.#reply.id, this.#lease, { op: 'extend', lease });
     if (reply.status !== 'HF_OK') throw errorOf(reply);
     if (this.hasEnded && !this.#released) throw errorOf(LOST_BEFORE_EXTENSION);

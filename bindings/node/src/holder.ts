@@ -10,7 +10,7 @@ export interface Holder {
   mode: 'exclusive' | 'shared' | 'counted';
   /** The name of the holder's machine. */
   host?: string;
-  /** The holder's process id. For a client of 0.6.0 or earlier in Node, Go or Java, it is that of its agent. */
+  /** The holder's process id. */
   pid?: number;
   /** The holder's option `note`. */
   note?: string;

@@ -76,9 +76,9 @@ export class Lease {
     return this.isUnattended && this.#until - this.asked.elapsed > this.margin;
   }
 
-  /** Whether a fixed lease or maxHold is known to be far from its end. An old agent does not tell. */
+  /** Whether a fixed lease or maxHold is far from its end. */
   get isFarFromLimit(): boolean {
-    return this.#until !== Infinity && this.#until - this.asked.elapsed > 2 * this.margin;
+    return this.#until - this.asked.elapsed > 2 * this.margin;
   }
 
   /** False with `check()` at 0 means that only the agent knows whether an unattended grant is still held. */

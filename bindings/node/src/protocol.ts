@@ -2,9 +2,6 @@
 /** The messages of docs/internals/protocol.md. */
 import { HoldfastError, type ErrorCode } from './error';
 
-/** What an agent can do beyond the first version of the protocol. */
-export type Feature = 'extend' | 'keep' | 'holders' | 'cause' | 'releaseWait' | 'stats';
-
 /** Which members a reply has depends on its request and its status. */
 export interface Reply {
   id: number;
@@ -15,8 +12,8 @@ export interface Reply {
   watchdog: number;
   pin: string | null;
   features?: string[];
-  url?: string;
-  shared?: number;
+  url: string;
+  shared: number;
 
   // A grant, or work that is done.
   valid: number;
@@ -82,8 +79,4 @@ export function errorOf(reply: Reply): HoldfastError {
 
 export function periodMarkOf({ key, keep }: Reply): PeriodMark | undefined {
   return key === undefined || keep === undefined ? undefined : { key, keep };
-}
-
-export function agentTooOld(wish: string): Reply {
-  return failure('HF_EUNSUPPORTED', `the agent is too old for ${wish}; install a newer holdfast`);
 }

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: MIT
-import { CLOSED } from './agent';
 import { checkJsonOption, type JsonOption, type Result } from './as-json';
 import { hasCode, HoldfastError } from './error';
 import { Grant, type Work } from './grant';
@@ -23,7 +22,7 @@ import {
   type ShutdownOptions,
   type StoreOptions,
 } from './options';
-import { agentTooOld, errorOf, periodMarkOf, type Reply } from './protocol';
+import { errorOf, periodMarkOf, type Reply } from './protocol';
 import { decodeResult, encodeLoosely, fitIntoStore, isChangedByJson } from './result';
 import { checkSignal, warnIfAborted } from './signals';
 import { requestBytes } from './sql/mark';
@@ -45,7 +44,8 @@ type AcquireOptions = LockOptions & { limit?: number; request?: string; every?: 
  * @param url such as `redis://host` or `postgresql://host/shop`, or `memory:` in unit tests. By default it is
  *   `$HOLDFAST_STORE`, or else the one in /etc/holdfast/store, or else a local file, which excludes no other machine
  * @throws HoldfastError `HF_EINVALID` for a bad URL or option, `HF_EUNREACHABLE` or `HF_EREFUSED` from the store,
- *   `HF_EUNSUPPORTED` if `shared` is set and the store is local, and `HF_EAGENT` if the agent cannot be started
+ *   `HF_EUNSUPPORTED` if `shared` is set and the store is local, and `HF_EAGENT` if the agent cannot be started or is
+ *   too old
  */
 export async function open(url?: string, options: StoreOptions = {}): Promise<Store> {
   const { lazy = false, shared = false, ...forAgent } = options ?? {};
@@ -79,16 +79,16 @@ export class Store {
   }
 
   /**
-   * The URL of the store in use, without its password. With the agent of 0.4.0, reading it throws `HF_EUNSUPPORTED`.
-   * On a lazy store that has not yet connected, it throws `HF_EINVALID`.
+   * The URL of the store in use, without its password. On a lazy store that has not yet connected, reading it throws
+   * `HF_EINVALID`.
    */
   get url(): string {
     return this.#fromHello('url');
   }
 
   /**
-   * Whether the store excludes other machines, which SQLite and `memory:` do not. With the agent of 0.4.0, reading it
-   * throws `HF_EUNSUPPORTED`. On a lazy store that has not yet connected, it throws `HF_EINVALID`.
+   * Whether the store excludes other machines, which SQLite and `memory:` do not. On a lazy store that has not yet
+   * connected, reading it throws `HF_EINVALID`.
    */
   get shared(): boolean {
     return this.#fromHello('shared') === 1;
@@ -277,9 +277,7 @@ export class Store {
    */
   async holders(name: string): Promise<Holder[]> {
     if (!this.#link.hello) await this.#link.connect({});
-    const agent = this.#link.runningAgent();
-    const refusal = await agent.refuseWithout('holders', 'holders()');
-    const reply = refusal ?? (await agent.call({ op: 'holders', names: [name] }));
+    const reply = await this.#link.runningAgent().call({ op: 'holders', names: [name] });
     if (reply.status !== 'HF_OK') throw errorOf(reply);
     return reply.holders.map(holderOf);
   }
@@ -379,11 +377,7 @@ export class Store {
     options.signal?.throwIfAborted();
     options.interrupt?.throwIfAborted();
     const agent = this.#link.runningAgent();
-    if (options.unattended) {
-      const refusal = await agent.refuseWithout('keep', 'the option unattended');
-      if (refusal || this.#link.closing.aborted) return refusal ?? CLOSED;
-    }
-    const hasAge = kind === 'once' && options.every !== undefined && this.#link.hello?.features?.includes('age');
+    const hasAge = kind === 'once' && options.every !== undefined;
     const age = hasAge ? Math.floor(monotonicNow() - called) : undefined;
     const request = {
       op: kind,
@@ -410,14 +404,12 @@ export class Store {
     return isEndless ? this.#holdings.of(names) : [];
   }
 
-  #fromHello<Member extends 'url' | 'shared'>(member: Member): NonNullable<Reply[Member]> {
+  #fromHello<Member extends 'url' | 'shared'>(member: Member): Reply[Member] {
     if (!this.#link.hello) {
       const remedy = 'read it after a call that asks the store, such as holders()';
       throw new HoldfastError('HF_EINVALID', `Store.${member} is unknown until a lazy store has connected; ${remedy}`);
     }
-    const value = this.#link.hello[member];
-    if (value === undefined) throw errorOf(agentTooOld(`Store.${member}`));
-    return value;
+    return this.#link.hello[member];
   }
 }
 

@@ -62,7 +62,7 @@ async function refuseNesting(agent: Agent, id: number, answer: Promise<Answer>, 
 }
 
 async function explain(reason: unknown, agent: Agent, id: number): Promise<unknown> {
-  if (!isTimeout(reason) || !agent.has('cause')) return reason;
+  if (!isTimeout(reason)) return reason;
   return withCause(reason, await within(CAUSE_PATIENCE, agent.call({ op: 'cause', of: id })));
 }
 

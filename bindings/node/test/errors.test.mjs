@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { inspect } from 'node:util';
 import { ErrorCode, hasCode, open } from 'holdfast-locks';
-import { AGENT, newStoreUrl, notOnWindows, openThrough } from './support.mjs';
+import { AGENT, agentOf, newStoreUrl, notOnWindows, openThrough } from './support.mjs';
 
 test('a normal release is no loss', async () => {
   const store = await open('memory:');
@@ -66,16 +66,14 @@ test('a file is refused if a shared store is demanded', notOnWindows('Windows ha
   await assertIsLocal(newStoreUrl());
 });
 
-test('an agent without the newer features serves the older calls', notOnWindows('Windows has no sh'), async () => {
-  const script = `'${AGENT}' serve | sed -uE 's/"(features|url|shared)":/"unknown":/g'`;
-  const tooOld = { code: 'HF_EUNSUPPORTED', message: /newer holdfast/ };
-  const store = await openThrough(script, 'memory:');
-  await store.withLock('a', (grant) => assert.rejects(grant.extend(1000), tooOld));
-  await assert.rejects(store.holders('a'), tooOld);
-  await assert.rejects(store.lock('a', { lease: 1000, unattended: true }), tooOld);
-  await assert.rejects(openThrough(script, 'memory:', { shared: true }), tooOld);
-  assert.throws(() => store.url, tooOld);
-  assert.throws(() => store.shared, tooOld);
-  assert.equal(await store.once('job', () => 1), 1);
-  await store.shutdown();
+test('an agent that is too old is refused at the hello', notOnWindows('Windows has no sh'), async (t) => {
+  const tooOld = { code: 'HF_EAGENT', message: /agent sh is too old; install the agent of this client's release/ };
+  for (const edit of ['s/"features":/"unknown":/', 's/"stats"/"unknown"/']) {
+    await assert.rejects(openThrough(`'${AGENT}' serve | sed -u '${edit}'`, 'memory:'), tooOld);
+  }
+  t.after(() => (process.env.HOLDFAST_AGENT = AGENT));
+  process.env.HOLDFAST_AGENT = agentOf(`'${AGENT}' serve | sed -u 's/"stats"/"unknown"/'`);
+  const store = await open('memory:', { lazy: true });
+  await assert.rejects(store.lock('a', { wait: Infinity }), tooOld);
+  await assert.rejects(store.lead('a', assert.fail), tooOld);
 });

@@ -66,11 +66,16 @@ export function processExists(pid) {
   }
 }
 
-/** Opens a store whose agent is this shell script. */
-export function openThrough(script, url, options) {
+/** Gives the value of HOLDFAST_AGENT that runs this shell script. */
+export function agentOf(script) {
   const file = join(folder, `${++lastFile}.sh`);
   writeFileSync(file, script);
-  process.env.HOLDFAST_AGENT = `sh ${file}`;
+  return `sh ${file}`;
+}
+
+/** Opens a store whose agent is this shell script. */
+export function openThrough(script, url, options) {
+  process.env.HOLDFAST_AGENT = agentOf(script);
   const opening = open(url, options);
   process.env.HOLDFAST_AGENT = AGENT;
   return opening;

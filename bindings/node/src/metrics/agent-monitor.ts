@@ -27,7 +27,6 @@ export class AgentMonitor implements AgentEvents {
     if (isOutage(reply)) this.#meter.add('errors');
     if (reply.status !== 'HF_OK') return;
     this.#agent = agent;
-    this.#meter.add(agent.has('stats') ? 'agentsWithStats' : 'olderAgents');
     for (const { agents } of this.#meter.targets) agents.add(this);
     if (!this.#hasDied) return;
     this.#hasDied = false;
@@ -51,8 +50,7 @@ export class AgentMonitor implements AgentEvents {
   }
 
   async refresh(): Promise<AgentGauges> {
-    const agent = this.#agent;
-    if (agent?.has('stats')) this.#question ??= comesInTime(agent.askForStats());
+    if (this.#agent) this.#question ??= comesInTime(this.#agent.askForStats());
     const isSilent = (await this.#question) === false;
     const { unanswered = 0, undelivered = 0, linger = 0 } = this.#last ?? {};
     return { unanswered, undelivered, linger, down: Number(this.#hasDied || isSilent) };

@@ -39,7 +39,7 @@ function ofAgents({ counts }: Figures, agents: AgentGauges[]): MetricFamily[] {
   const sum = (figure: keyof AgentGauges): Series => one(agents.reduce((total, agent) => total + agent[figure], 0));
   const linger = Math.max(0, ...agents.map((agent) => agent.linger)) / 1000;
   const requests = by('operation', { attempt: counts.attempts, release: counts.releases, renew: counts.renewals });
-  const reported = [
+  return [
     gauge('unanswered_acquires', 'Acquires in progress whose last request got no reply.', sum('unanswered')),
     gauge('undelivered_releases', 'Releases that have not reached the store yet.', sum('undelivered')),
     gauge('linger_seconds', 'Time for which a minimum hold still needs this client.', one(linger)),
@@ -48,18 +48,9 @@ function ofAgents({ counts }: Figures, agents: AgentGauges[]): MetricFamily[] {
     counter('unrecorded', 'Runs and successes of jobs that could not be recorded.', one(counts.unrecorded)),
     counter('request_errors', 'Requests to the store that failed.', one(counts.errors)),
     counter('notifications', 'Notifications received from the store.', one(counts.notifications)),
-  ];
-  const areUnknown = counts.olderAgents > 0 && counts.agentsWithStats === 0;
-  return [
-    ...(areUnknown ? reported.map(withoutZeros) : reported),
     counter('agent_restarts', 'Agents started in place of one that had died.', one(counts.restarts)),
     gauge('agents_down', 'Agents that have died and are not replaced yet, or do not answer.', sum('down')),
   ];
-}
-
-/** With an older agent, a 0 would be a guess. Only the failures to connect are known. */
-function withoutZeros(family: MetricFamily): MetricFamily {
-  return { ...family, samples: family.samples.filter(({ value }) => value > 0) };
 }
 
 function one(value: number): Series {

@@ -12,16 +12,7 @@ export const AGENT_COUNTERS = [
   'notifications',
   'unrecorded',
 ] as const;
-const OWN_COUNTS = [
-  'held',
-  'waiting',
-  'released',
-  'lost',
-  'takeOvers',
-  'restarts',
-  'agentsWithStats',
-  'olderAgents',
-] as const;
+const OWN_COUNTS = ['held', 'waiting', 'released', 'lost', 'takeOvers', 'restarts'] as const;
 
 export type AcquireOutcome = (typeof ACQUIRE_OUTCOMES)[number];
 export type TransactionOutcome = (typeof TRANSACTION_OUTCOMES)[number];
@@ -64,7 +55,7 @@ export interface Figures {
 }
 
 /** A bundler may load several copies of this package. The symbol's number must change with the shape of `Figures`. */
-export const ofProcess = ((globalThis as Record<symbol, Figures | undefined>)[Symbol.for('holdfast.figures.1')] ??=
+export const ofProcess = ((globalThis as Record<symbol, Figures | undefined>)[Symbol.for('holdfast.figures.2')] ??=
   newFigures());
 
 export function newFigures(): Figures {

@@ -16,7 +16,6 @@ export interface MetricFamily {
   readonly name: string;
   readonly help: string;
   readonly type: 'counter' | 'gauge' | 'histogram';
-  /** It is empty if the agent is too old to report this family. */
   readonly samples: readonly MetricSample[];
 }
 
@@ -51,7 +50,6 @@ export class Metrics {
 }
 
 function linesOf({ name, help, type, samples }: MetricFamily): string[] {
-  if (samples.length === 0) return [];
   const unit = name.endsWith('_seconds') ? [`# UNIT ${name} seconds`] : [];
   return [`# HELP ${name} ${help}`, `# TYPE ${name} ${type}`, ...unit, ...samples.map(lineOf)];
 }

@@ -12,7 +12,7 @@ import { fitIntoStore } from '../result';
 import { STORE_KEEP_MAX } from '../sql/mark';
 import type { TransactionContext, TransactionOptions } from './types';
 
-/** The store's word that the work is done. It has no `periodMark` if the period is over, or the agent is old. */
+/** The store's word that the work is done. It has no `periodMark` if the period is over. */
 export interface Done {
   stored: Buffer;
   periodMark?: PeriodMark;
@@ -46,7 +46,6 @@ export class Locks {
       const found = await locker.lockOnce(key, { ...ofMutex, request, keep, every, zone, offset, period });
       if ('stored' in found) return found;
       this.#ofPeriod = found;
-      checkPeriod(found);
       others = names.filter((name) => name !== key);
       ofMutex.wait = Math.max(wait - (monotonicNow() - began), 0);
     }
@@ -125,9 +124,4 @@ function cutShort(cause: unknown, isOutOfTime: boolean): HoldfastError {
   const finding = 'a lock was lost during the work of a transaction, which may have stopped early';
   const advice = isOutOfTime ? 'and has used up its lease or maxHold, so give it more time' : 'so start over';
   return new HoldfastError('HF_RETRY', `${finding}; it was rolled back, ${advice}`, { cause });
-}
-
-function checkPeriod(grant: Grant): void {
-  if (grant.periodMark) return;
-  throw new HoldfastError('HF_EUNSUPPORTED', 'the agent is too old for a transaction with every; upgrade it');
 }
