@@ -10,10 +10,10 @@ import { decodeResult, encodeLoosely } from './result';
 import { checkSignal } from './signals';
 import { surviveEnd } from './sql/connection';
 import { checkKey, DEFAULT_WAIT, digestOf, finiteKeep, KEEP_MAX, wholeWait, type Mark } from './sql/mark';
-import { preferring } from './sql/missing';
-import { runMarkedPart, runPart, undo, type Part } from './sql/part';
+import { OnceScope } from './sql/once-scope';
+import { runPart, undo } from './sql/part';
 import { transactionOf } from './sql/recognise';
-import { GuardScope } from './sql/scope';
+import { GuardScope, type Scope } from './sql/scope';
 import type { Session } from './sql/session';
 import { run } from './sql/statements';
 import { meterAtHand } from './transaction/context';
@@ -81,10 +81,7 @@ export function checkStamps(stamps: string[]): void {
   throw new HoldfastError('HF_EUNSUPPORTED', 'readers, semaphores and grants without a fence cannot be guarded');
 }
 
-/**
- * Guards through holdfast_join, which the schema has had since 0.3.0. Without the savepoint, PostgreSQL would answer
- * a COMMIT after a refusal with a silent rollback.
- */
+/** Without the savepoint, PostgreSQL would answer a COMMIT after a refusal with a silent rollback. */
 async function join(session: Session, stamps: string[]): Promise<void> {
   if (session.dialect === 'mysql') return joinOnMysql(session, stamps);
   const calls = stamps.toSorted().map((stamp) => `holdfast_join('${stamp}', ${DEFAULT_WAIT})`);
@@ -96,15 +93,9 @@ async function join(session: Session, stamps: string[]): Promise<void> {
   }
 }
 
-/** Only the newer routine lets a later holder end this transaction. */
 async function joinOnMysql(session: Session, stamps: string[]): Promise<void> {
   for (const stamp of stamps.toSorted()) {
-    await preferring(
-      session.origin ?? session.identity,
-      'holdfast_join_v2',
-      () => run(session, `CALL holdfast_join_v2('${stamp}', ${DEFAULT_WAIT}, false)`),
-      () => run(session, `CALL holdfast_join('${stamp}', ${DEFAULT_WAIT})`),
-    );
+    await run(session, `CALL holdfast_join_v2('${stamp}', ${DEFAULT_WAIT}, false)`);
   }
 }
 
@@ -163,12 +154,13 @@ async function runOnce(
 ): Promise<unknown> {
   const meter = meterAtHand();
   const stopWatching = watchTakeOvers(session, { meter, names: [mark.key] });
+  const scope = new OnceScope(session, mark, wait);
   let hasOpened = false;
   try {
-    return await runMarkedPart(session, mark, wait, async (earlier, part) => {
+    return await runPart(session, scope, async (earlier) => {
       hasOpened = true;
       stopWatching();
-      if (!earlier) return workAndClose(session, part, work, options);
+      if (!earlier) return workAndClose(session, scope, work, options);
       meter.countTransaction('repeated');
       return decodeResult(earlier, options.json);
     });
@@ -179,7 +171,7 @@ async function runOnce(
   }
 }
 
-async function workAndClose(session: Session, part: Part, work: () => unknown, options: Options): Promise<unknown> {
+async function workAndClose(session: Session, scope: Scope, work: () => unknown, options: Options): Promise<unknown> {
   options.interrupt?.throwIfAborted();
   const endPermissions = watchPermissions(session);
   try {
@@ -188,7 +180,7 @@ async function workAndClose(session: Session, part: Part, work: () => unknown, o
     options.interrupt?.throwIfAborted();
     const stored = encodeLoosely(value, options.json);
     const result = decodeResult(stored);
-    await part.close(stored);
+    await scope.close(stored);
     return result;
   } catch (error) {
     await endPermissions(); // undoing the work can free its transaction locks

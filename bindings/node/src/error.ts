@@ -59,10 +59,7 @@ export const ErrorCode = Object.freeze({
    * committed.
    */
   INVALID: 'HF_EINVALID',
-  /**
-   * The store lacks a feature, the agent is too old for a feature, or the option `shared` of `open()` has refused a
-   * local store. The message says which.
-   */
+  /** The store lacks a feature, or the option `shared` of `open()` has refused a local store. */
   UNSUPPORTED: 'HF_EUNSUPPORTED',
   /**
    * The name is in use as another kind of lock, or as a semaphore with another limit. Use each name for only one kind
@@ -83,11 +80,11 @@ export const ErrorCode = Object.freeze({
   /** The program has called `Store.shutdown()` or `Store.close()`. End the task that got this error. */
   CLOSED: 'HF_ECLOSED',
   /**
-   * The agent cannot be started, hangs or has died. If it cannot be started, the message says how to install it. In the
-   * other cases, the next call starts a new agent.
+   * The agent cannot be started, is too old, hangs or has died. In the first two cases, the message says what to
+   * install. In the others, the next call starts a new agent.
    */
   AGENT: 'HF_EAGENT',
-  /** A transaction was used wrongly, or the database lacks Holdfast's schema. The message says which. */
+  /** A transaction was used wrongly, or the database lacks Holdfast's current schema. The message says which. */
   TRANSACTION: 'HF_ETRANSACTION',
 } as const);
 

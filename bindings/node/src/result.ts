@@ -9,7 +9,7 @@ const TAG = '\x1eholdfast:';
 const BYTES = `${TAG}bytes\n`;
 const PLAIN = `${TAG}json\n`;
 const LOST = `${TAG}lost\n`;
-/** A release that does not know typed JSON takes it for a lost result, and so cannot misread it. */
+/** The tag of typed JSON begins like that of a lost result. Stored results have these words, so they must stay. */
 const TYPED = `${LOST}a later version wrote a UUID, a decimal or a time\n`;
 const USE_JSON = 'pass the option json: true to give every caller the result as JSON';
 

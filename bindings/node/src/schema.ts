@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: MIT
 /** Installs and prunes the guards' tables and routines. */
 import { HoldfastError } from './error';
-import { forgetMissing } from './sql/missing';
 import { sessionOf } from './sql/recognise';
-import { findServerError } from './sql/refusals';
+import { findServerError, howToInstall } from './sql/refusals';
 import { MYSQL_EXISTING, MYSQL_TOO_OLD, SCHEMA } from './sql/schema.generated';
-import { isObject, type Session } from './sql/session';
+import { isObject, type Dialect, type Session } from './sql/session';
 import { findAnswer, isInTransaction, newNonce, run } from './sql/statements';
-import { warnOnce } from './warning';
+
+/** The account may not create or replace an object, or the server is read-only. */
+const MAY_NOT_INSTALL = /^(42501|25006|1044|1142|1290|1792|1836)$/;
 
 /** The options of `installGuards()`. */
 export interface InstallOptions {
@@ -22,12 +23,13 @@ export interface InstallOptions {
 export function installGuards(database: object, options: InstallOptions | undefined): Promise<void>;
 /**
  * Creates the guards' tables and routines in the database that has your data, or upgrades them. It keeps all rows, and
- * is safe at each start. It needs the right to create tables and routines, but no store and no agent.
+ * is safe at each start. It needs no store and no agent. Unless the schema is current, it needs the rights of the
+ * schema's owner.
  *
  * @param database a pool or connection of pg, mysql2 or mariadb, the main object of a library that Holdfast knows, or
  *   one from `adapt()`
- * @throws HoldfastError `HF_ETRANSACTION` inside a transaction, which MySQL would commit, and if the schema needs a
- *   repair, as when its tables were dropped
+ * @throws HoldfastError `HF_ETRANSACTION` inside a transaction, which MySQL would commit, if the account may not make a
+ *   change that the schema needs, and if the schema needs a repair, as when its tables were dropped
  */
 export function installGuards(database: object): Promise<void>;
 export async function installGuards(database: object, options?: InstallOptions, list?: unknown): Promise<void> {
@@ -43,22 +45,16 @@ export async function installGuards(database: object, options?: InstallOptions, 
       if (!name || !existing.includes(`<${name}>`)) await run(session, statement);
     }
   } catch (error) {
-    throwUnlessOnlyOlder(error, existing);
+    throw explainFailure(error, session.dialect);
   }
-  forgetMissing();
   if (seconds) await run(session, `${session.dialect === 'mysql' ? 'CALL' : 'SELECT'} holdfast_take_over(${seconds})`);
 }
 
-/**
- * Lets a program start that may not upgrade a whole, older schema of MySQL, with which the calls work. Each schema ends
- * with holdfast_check_definer. PostgreSQL's schema makes the same decision itself.
- */
-function throwUnlessOnlyOlder(error: unknown, existing: string): void {
-  const isWhole = ['guards', 'done', 'check_definer'].every((name) => existing.includes(`<holdfast_${name}>`));
+function explainFailure(error: unknown, dialect: Dialect): unknown {
   const refusal = findServerError(error);
-  if (!isWhole || !refusal || !/^(1044|1290)$/.test(refusal.code)) throw error;
-  const finding = `the schema of the guards stays at an older version: ${refusal.message}`;
-  warnOnce('older schema', `${finding}; install it as its owner, on the primary`);
+  if (!refusal || !MAY_NOT_INSTALL.test(refusal.code)) return error;
+  const cause = error instanceof HoldfastError ? error.cause : error;
+  return new HoldfastError('HF_ETRANSACTION', `${refusal.message}; ${howToInstall(dialect)}`, { cause });
 }
 
 function silenceOf(options: InstallOptions = {}): number | undefined {

@@ -43,7 +43,7 @@ import { Turn } from './turn';
  * @throws HoldfastError `HF_BUSY` if the wait ends first, after which the transaction can go on. `HF_RETRY` for a
  *   deadlock, or a snapshot that has missed a holder: roll back and start over, as `transaction()` does with `retries`.
  *   `HF_ETRANSACTION` if no transaction is open, if it has failed or lost the lock during the work, or if the schema
- *   is too old
+ *   is not installed or not current
  */
 export function lockIn<T>(
   transaction: object,
@@ -76,7 +76,6 @@ async function lockAround(session: Session, terms: Terms, work: () => Promise<un
   const held = await counted(terms, () => turn.take(() => lock(session, terms)));
   let result: unknown;
   try {
-    if (held.awaitsSiblings) await turn.awaitSiblings();
     result = await work();
   } catch (error) {
     await held.giveUp();

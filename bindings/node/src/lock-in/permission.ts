@@ -18,7 +18,7 @@ const ENDED_BY_WORK =
 
 /** Whether `transaction()` will end a permission. A library's savepoint could free the lock unseen. */
 export function lastsUntilEnd(session: Session): boolean {
-  return enclosingOf(session)?.endsPermissions === true && session.role !== 'savepoint';
+  return enclosingOf(session) !== undefined && session.role !== 'savepoint';
 }
 
 /** Returns a function that ends the permissions which have been left to `transaction()` since this call. */

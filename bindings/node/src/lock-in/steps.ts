@@ -2,17 +2,8 @@
 /** The two steps around the work on MySQL, as docs/internals/transaction-locks.md describes them. */
 import { isOutOfReach } from '../sql/refusals';
 import type { Session } from '../sql/session';
-import { newNonce, run } from '../sql/statements';
+import { newNonce, run, selectText } from '../sql/statements';
 import type { Terms } from './terms';
-
-export interface Steps {
-  /** Locks the names, and gives the permission to write protected rows. */
-  enter(): Promise<void>;
-  /** Takes the permission back, and fails if the transaction has lost the lock. */
-  leaveAndProve(): Promise<void>;
-  /** Only takes the permission back. It does no harm if it is repeated, or if the connection serves another caller. */
-  leave(session: Session): Promise<void>;
-}
 
 const guardedStamps = new WeakMap<object, Map<string, string>>();
 
@@ -27,7 +18,7 @@ export function noteGuard({ dialect, role, identity }: Session, stamps: string[]
   guardedStamps.set(identity, byDigest);
 }
 
-export function stampsOf({ identity }: Session, { digests }: Terms): string {
+function stampsOf({ identity }: Session, { digests }: Terms): string {
   return digests.flatMap((digest) => guardedStamps.get(identity)?.get(digest) ?? []).join() || '-';
 }
 
@@ -36,26 +27,54 @@ export async function enter(session: Session, terms: Terms, tag = '-'): Promise<
   await run(session, `CALL holdfast_enter('${tag}', '${terms.digests}', '${stampsOf(session, terms)}', ${terms.wait})`);
 }
 
-export function routineSteps(session: Session, terms: Terms): Steps {
-  const tag = newNonce();
-  return {
-    enter: () => enter(session, terms, tag),
-    leaveAndProve: () => leave(session, tag, 'TRUE'),
-    leave: (through) => leave(through, tag, 'FALSE'),
-  };
-}
+export class Steps {
+  readonly #tag = newNonce();
 
-async function leave(session: Session, tag: string, proves: 'TRUE' | 'FALSE'): Promise<void> {
-  try {
-    await run(session, `CALL holdfast_leave('${tag}', ${proves})`);
-  } catch (error) {
-    if (!isOutOfReach(error)) throw error;
-    const middle = `SUBSTRING_INDEX(SUBSTRING_INDEX(@holdfast_passed, _binary'[${tag}', -1), _binary']', 1)`;
-    await removeEntry(session, `CONCAT(_binary'[${tag}', ${middle}, _binary']')`);
+  constructor(
+    private readonly session: Session,
+    private readonly terms: Terms,
+  ) {}
+
+  /** Locks the names, and gives the permission to write protected rows. */
+  enter(): Promise<void> {
+    return enter(this.session, this.terms, this.#tag);
   }
-}
 
-/** `entry` is an expression of SQL. */
-export async function removeEntry(session: Session, entry: string): Promise<void> {
-  await run(session, `SELECT NULLIF(REPLACE(@holdfast_passed, ${entry}, _binary''), _binary'') INTO @holdfast_passed`);
+  /** Takes the permission back, and fails if the transaction has lost the lock. */
+  async leaveAndProve(): Promise<void> {
+    try {
+      await run(this.session, `CALL holdfast_leave('${this.#tag}', TRUE)`);
+    } catch (error) {
+      if (!isOutOfReach(error) || (await this.#isInSameDatabase())) throw error;
+      await this.#removeEntry(this.session);
+    }
+  }
+
+  /** Only takes the permission back. It does no harm if it is repeated, or if the connection serves another caller. */
+  async leave(session: Session): Promise<void> {
+    try {
+      await run(session, `CALL holdfast_leave('${this.#tag}', FALSE)`);
+    } catch (error) {
+      if (!isOutOfReach(error)) throw error;
+      await this.#removeEntry(session);
+    }
+  }
+
+  /** An expression for this call's entry in @holdfast_passed. */
+  get #entry(): string {
+    const start = `_binary'[${this.#tag}'`;
+    const middle = `SUBSTRING_INDEX(SUBSTRING_INDEX(@holdfast_passed, ${start}, -1), _binary']', 1)`;
+    return `CONCAT(${start}, ${middle}, _binary']')`;
+  }
+
+  /** Tells a routine that is missing or denied from the work's `USE` of another database, by the entry's checksum. */
+  async #isInSameDatabase(): Promise<boolean> {
+    const checksum = `CAST(SUBSTR(${this.#entry}, 54, 10) AS UNSIGNED)`;
+    return (await selectText(this.session, `${checksum} <=> CRC32(DATABASE())`)) === '1';
+  }
+
+  async #removeEntry(session: Session): Promise<void> {
+    const rest = `REPLACE(@holdfast_passed, ${this.#entry}, _binary'')`;
+    await run(session, `SELECT NULLIF(${rest}, _binary'') INTO @holdfast_passed`);
+  }
 }

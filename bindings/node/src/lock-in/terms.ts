@@ -41,8 +41,6 @@ export interface Terms {
 
 /** A lock that has been taken. */
 export interface Held {
-  /** The work must wait until the calls that were made in the meantime have their locks. */
-  readonly awaitsSiblings?: boolean;
   /** Follows work that has succeeded, or a call without work. */
   end(): Promise<void>;
   /** Follows a failure. It never fails. */

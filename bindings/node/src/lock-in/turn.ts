@@ -32,15 +32,10 @@ export class Turn {
     return locking.catch((error) => this.fail(error));
   }
 
-  /** Waits until the calls that have been made so far have their locks, and fails if one has met a conflict. */
-  async awaitSiblings(): Promise<void> {
-    await this.#queue.last;
-    if (this.#queue.conflict !== this.#earlierConflict) throw this.#queue.conflict;
-  }
-
   /** On MySQL, a read-only transaction follows a lock's deadlock. A write that it refuses shares that error. */
   async fail(error: unknown): Promise<never> {
-    if (codeOf(error) === READ_ONLY) await this.awaitSiblings();
-    throw error;
+    if (codeOf(error) !== READ_ONLY) throw error;
+    await this.#queue.last;
+    throw this.#queue.conflict === this.#earlierConflict ? error : this.#queue.conflict;
   }
 }

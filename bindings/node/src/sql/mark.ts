@@ -62,14 +62,14 @@ export function wholeWait(wait: number): number {
 }
 
 /** Returns the stored result if the work is done, and nothing if it is to run now. Any other answer is an error. */
-export function resultIn(answer: string | undefined, routine: string, key: string | undefined): Buffer | undefined {
+export function resultIn(answer: string | undefined, key: string | undefined): Buffer | undefined {
   if (answer === 'run') return undefined;
-  if (answer === undefined || key === undefined) throw unknownAnswer(routine, answer);
+  if (answer === undefined || key === undefined) throw unknownAnswer('holdfast_open', answer);
   if (/^done:[0-9a-f]*$/.test(answer) && answer.length % 2 === 1) return Buffer.from(answer.slice(5), 'hex');
   if (answer === 'mismatch') throw new HoldfastError('HF_MISMATCH', `${key} was done for another request`);
   if (answer === 'bare') return resultOfBareMark(key);
-  if (answer === 'unfinished') throw halfway(`${key} has an unfinished mark, with no result`);
-  throw unknownAnswer(routine, answer);
+  if (answer === 'unfinished') throw unfinished(key);
+  throw unknownAnswer('holdfast_open', answer);
 }
 
 function resultOfBareMark(key: string): Buffer {
@@ -81,10 +81,10 @@ function resultOfBareMark(key: string): Buffer {
   return NO_RESULT;
 }
 
-export function halfway(finding: string): HoldfastError {
+function unfinished(key: string): HoldfastError {
   return new HoldfastError(
     'HF_ETRANSACTION',
-    `${finding}; its work may have committed halfway, so check its effects. To run it again, delete its row in ` +
-      'holdfast_done',
+    `${key} has an unfinished mark, with no result; its work may have committed halfway, so check its effects. ` +
+      'To run it again, delete its row in holdfast_done',
   );
 }

@@ -1,13 +1,10 @@
 // SPDX-License-Identifier: MIT
 /** Runs a part of a transaction, so that its failure leaves the rest as it was, or else says that the rest is lost. */
 import { hasCode, HoldfastError } from '../error';
-import type { Mark } from './mark';
-import { isMissing, noteMissing } from './missing';
-import { codeOf, lacksRoutine, messageOf, translateConflict } from './refusals';
-import { Scope } from './scope';
+import { messageOf, translateConflict } from './refusals';
+import type { Scope } from './scope';
 import type { Session } from './session';
 import { run, tryToRun } from './statements';
-import { TryOnce } from './try-once';
 
 const SAVEPOINT = 'SAVEPOINT holdfast_once';
 
@@ -24,49 +21,22 @@ const SEAL = {
   mysql: ['ROLLBACK', 'START TRANSACTION READ ONLY'],
 };
 
-export type Part = Scope | TryOnce;
-type Finish<T> = (earlier: Buffer | undefined, part: Part) => Promise<T>;
-
-/** Runs the part of a mark. A driver's connection falls back to the older routines if it cannot call the newer ones. */
-export async function runMarkedPart<T>(session: Session, mark: Mark, wait: number, finish: Finish<T>): Promise<T> {
-  const origin = session.origin ?? session.identity;
-  if (!isMissing(origin, 'holdfast_open')) {
-    let hasOpened = false;
-    try {
-      return await runPart(session, new Scope(session, { stamps: [], mark, wait }), (earlier, part) => {
-        hasOpened = true;
-        return finish(earlier, part);
-      });
-    } catch (error) {
-      if (hasOpened || session.kind !== 'driver') throw error;
-      if (lacksRoutine(error)) noteMissing(origin, 'holdfast_open');
-      else if (!isAnswerTooLarge(error)) throw error;
-    }
-  }
-  return runPart(session, new TryOnce(session, mark, wait), finish);
-}
-
-/** Another language can store a result that exceeds MySQL's packet in hexadecimal. That gives an error, or NULL. */
-function isAnswerTooLarge(error: unknown): boolean {
-  return codeOf(error) === '1301' || messageOf(error).startsWith('holdfast_open gave no answer');
-}
-
 /**
- * Opens the part, and calls `finish` with the stored result, if there is one. If there is none, `finish` must do the
- * work and close the part.
+ * Opens the scope, and calls `finish` with the stored result, if there is one. If there is none, `finish` must do the
+ * work and close the scope.
  */
-export async function runPart<T>(session: Session, part: Part, finish: Finish<T>): Promise<T> {
-  const hasOwnSavepoint = part instanceof Scope && session.dialect === 'mysql';
+export async function runPart<T>(session: Session, scope: Scope, finish: (earlier?: Buffer) => Promise<T>): Promise<T> {
+  const hasOwnSavepoint = session.dialect === 'mysql';
   let hasBegun = false;
   if (!hasOwnSavepoint) await run(session, SAVEPOINT);
   try {
-    const earlier = await part.open();
+    const earlier = await scope.open();
     hasBegun = earlier === undefined;
-    const result = await finish(earlier, part);
+    const result = await finish(earlier);
     if (!hasOwnSavepoint) await run(session, `RELEASE ${SAVEPOINT}`);
     return result;
   } catch (error) {
-    const isUndone = await (hasOwnSavepoint ? !hasBegun || part.undo() : undo(session, SAVEPOINT));
+    const isUndone = await (hasOwnSavepoint ? !hasBegun || scope.undo() : undo(session, SAVEPOINT));
     // Any other failure of the opening may mean that there never was a transaction.
     const hadTransaction = hasBegun || hasCode(error, 'HF_RETRY', 'HF_BUSY');
     if (isUndone || !hadTransaction) throw error;

@@ -2,7 +2,7 @@
 /** Translates the errors of a database, however a library has wrapped them. */
 import { withCauses } from '../causes';
 import { HoldfastError } from '../error';
-import { isObject } from './session';
+import { isObject, type Dialect } from './session';
 
 /** `code` is PostgreSQL's SQLSTATE, MySQL's error number, or Holdfast's own, such as LK001. */
 interface ServerError {
@@ -16,19 +16,18 @@ const NAME_IN_USE = 'another transaction uses this name, and is slow or frozen';
 const TAKE_OVER =
   'if take-over is off, holdfast_take_over() lets the next holder of a lock end it; if it is on, ' +
   'lock a name beside each key, or end that transaction by hand: see docs/operation/take-over.md';
-export const UPGRADE = "call installGuards(), or apply the output of 'holdfast schema --guards' to this database";
 
 const REFUSALS: [codes: RegExp, code: string, remedy?: string][] = [
   [/^LK00[125]$/, 'HF_STALE'],
   [CONFLICT, 'HF_RETRY', 'roll back and repeat the transaction'],
   [/^(55P03|1205)$/, 'HF_BUSY', `${NAME_IN_USE}; ${TAKE_OVER}`],
   [/^LK003$/, 'HF_EINVALID'],
-  [/^22P05$/, 'HF_EINVALID', 'use a key that the encoding of this database can hold'],
   [/^(LK004|LK010|LK011|LK013|LK014|LK015|LK016)$/, 'HF_ETRANSACTION'],
   [/^(25P01|3B001)$/, 'HF_ETRANSACTION', NO_TRANSACTION],
   [/^25P02$/, 'HF_ETRANSACTION', 'a statement has failed and its error was ignored, so roll back'],
   [/^(25006|1792)$/, 'HF_ETRANSACTION', 'Holdfast needs a transaction that can write, on the primary'],
-  [/^(42883|1305)$/, 'HF_ETRANSACTION', UPGRADE],
+  [/^(42883|42P01)$/, 'HF_ETRANSACTION', howToInstall('postgresql')],
+  [/^(1305|1146)$/, 'HF_ETRANSACTION', howToInstall('mysql')],
   [/^(42501|1142|1370)$/, 'HF_ETRANSACTION', 'grant this account the rights that docs/operation/schema.md lists'],
   [/^1449$/, 'HF_ETRANSACTION', 'create that account, and grant it rights on this database'],
   [/^1295$/, 'HF_ETRANSACTION', "it must be sent as text; give Prisma's adapter the option useTextProtocol"],
@@ -36,6 +35,20 @@ const REFUSALS: [codes: RegExp, code: string, remedy?: string][] = [
 
 /** The servers use the same codes for other things, so these refusals are told by their messages. */
 const ENDED = /holdfast LK003: this key has no open mark|SAVEPOINT holdfast_/;
+
+/** An unknown library may keep only the text of an error. */
+const CODES_OF_TEXTS: [text: RegExp, code: string][] = [
+  [/function holdfast_\w+\(.*\) does not exist/, '42883'],
+  [/PROCEDURE .*holdfast_\w+ does not exist/, '1305'],
+  [/execute command denied .*holdfast_.*/, '1370'],
+];
+
+export function howToInstall(dialect: Dialect): string {
+  return (
+    "the schema's owner must install Holdfast's schema in this database, on the primary: call installGuards(), or " +
+    `apply the output of 'holdfast schema --guards ${dialect}'`
+  );
+}
 
 /** Translates the error of one of Holdfast's own statements. It returns an unknown error unchanged. */
 export function translateRefusal(error: unknown): unknown {
@@ -73,12 +86,9 @@ export function hasSqlState(error: unknown, sqlState: string): boolean {
   return withCauses(error).some((each) => (each.sqlState ?? each.state) === sqlState);
 }
 
-/** Whether a routine does not exist, or is not granted. An unknown library may keep only the text of that error. */
+/** Whether a routine does not exist, or is not granted. */
 export function lacksRoutine(error: unknown): boolean {
-  if (ENDED.test(findServerError(error)?.message ?? '')) return false;
-  const code = codeOf(error);
-  if (code) return /^(42883|42501|1305|1370)$/.test(code);
-  return /PROCEDURE .* does not exist|execute command denied/.test(messageOf(error));
+  return /^(42883|42501|1305|1370)$/.test(codeOf(error) ?? '') && !ENDED.test(findServerError(error)?.message ?? '');
 }
 
 /** Whether MySQL lacks or denies a routine or a table, as it does after the `USE` of another database. */
@@ -102,10 +112,14 @@ function serverError(code: string | number, text: unknown): ServerError {
   return { code: String(code).replace(/^31(0\d\d)$/, 'LK$1'), message };
 }
 
-/** An unknown library may keep nothing of a refusal but its text. */
 function findOwnCode(error: unknown): ServerError | undefined {
-  const match = /holdfast (LK\d{3}): .*/.exec(messageOf(error));
-  return match ? { code: match[1], message: match[0] } : undefined;
+  const own = /holdfast (LK\d{3}): .*/.exec(messageOf(error));
+  if (own) return { code: own[1], message: own[0] };
+  for (const [text, code] of CODES_OF_TEXTS) {
+    const message = text.exec(messageOf(error))?.[0];
+    if (message) return { code, message };
+  }
+  return undefined;
 }
 
 export function messageOf(error: unknown): string {

@@ -3,7 +3,6 @@
 import { hasCode, HoldfastError } from '../error';
 import { monotonicNow } from '../lease';
 import { DEFAULT_KEEP, hexOf, resultIn, type Mark } from './mark';
-import { preferring } from './missing';
 import { runWithResult } from './packet';
 import type { Session } from './session';
 import { findAnswer, newNonce, run, tryToRun, unknownAnswer } from './statements';
@@ -32,7 +31,7 @@ export class Scope {
 
   /** Returns the stored result if the work is done. If it returns nothing, the work and `close()` must follow. */
   async open(): Promise<Buffer | undefined> {
-    return resultIn(await this.sendOpen(this.#literals()), 'holdfast_open', this.terms.mark?.key);
+    return resultIn(await this.sendOpen(this.#literals()), this.terms.mark?.key);
   }
 
   /** Proves that the transaction is still the one that was opened, and completes the mark. */
@@ -89,13 +88,10 @@ export class Scope {
   }
 }
 
-/** A guard's scope in the application's transaction. On MySQL, only the newer routine lets a later holder end it. */
+/** A guard's scope in the application's transaction. On MySQL, holdfast_open_v2 lets a later holder end it. */
 export class GuardScope extends Scope {
   protected override sendOpen(literals: string): Promise<Answer> {
-    const { dialect, origin, identity } = this.session;
-    const newer = (): Promise<Answer> => this.#openSigned(literals);
-    const older = (): Promise<Answer> => super.sendOpen(literals);
-    return dialect === 'mysql' ? preferring(origin ?? identity, 'holdfast_open_v2', newer, older) : older();
+    return this.session.dialect === 'mysql' ? this.#openSigned(literals) : super.sendOpen(literals);
   }
 
   /** Only a timeout of holdfast_join_v2 says what take-over needs, so that routine has the last try. */

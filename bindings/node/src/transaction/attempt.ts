@@ -3,7 +3,6 @@
 import { hasCode, HoldfastError } from '../error';
 import { noteTakeOver, watchTakeOvers, type Waiter } from '../metrics/take-overs';
 import { DEFAULT_WAIT } from '../sql/mark';
-import { forgetMissing } from '../sql/missing';
 import { transactionOf } from '../sql/recognise';
 import { codeOf, findServerError, messageOf, translateConflict, translateRefusal } from '../sql/refusals';
 import { nested, type Terms } from '../sql/scope';
@@ -204,10 +203,9 @@ export class Attempt {
     this.hasWorkBegun = true;
     let outcome: Outcome;
     try {
-      outcome = await this.#runWork(transaction, session, scope);
+      outcome = await this.#runWork(transaction, session);
     } catch (error) {
       this.#checkNotOver();
-      if (codeOf(error) === 'LK012') forgetMissing(); // a protected table shows that the schema has been upgraded
       this.#failure = { error: translateConflict(error) };
       throw error;
     }
@@ -217,10 +215,9 @@ export class Attempt {
     return outcome;
   }
 
-  #runWork(transaction: unknown, session: Session, scope: OuterScope): Promise<Outcome> {
+  #runWork(transaction: unknown, session: Session): Promise<Outcome> {
     const outer = {
       transactor: this.#transactor,
-      endsPermissions: scope instanceof MysqlScope && scope.endsPermissions,
       permissions: [],
       afterEnd: this.#afterEnd,
       overlap: this.#overlap,

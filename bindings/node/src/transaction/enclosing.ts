@@ -7,9 +7,7 @@ import type { Overlap } from './overlap';
 
 export interface Enclosing {
   readonly transactor: Transactor;
-  /** The end of the transaction clears @holdfast_passed. */
-  readonly endsPermissions: boolean;
-  /** Those that last until then. */
+  /** On MySQL, those that last until the end of the transaction, which clears @holdfast_passed. */
   readonly permissions: { giveUp(): Promise<unknown> }[];
   /** Steps that need `begin`, which may have only one connection, or would join the open transaction. None fails. */
   readonly afterEnd: (() => Promise<void>)[];

@@ -1,52 +1,39 @@
 // SPDX-License-Identifier: MIT
 /**
  * The scope of a whole transaction on MySQL. From holdfast_begin to holdfast_end, the connection may write to protected
- * tables. A database without those routines gets holdfast_open and holdfast_close.
+ * tables.
  */
 import { connectionOf } from '../sql/connection';
-import { preferring } from '../sql/missing';
-import { codeOf, UPGRADE } from '../sql/refusals';
+import { codeOf } from '../sql/refusals';
 import { Scope, type Answer, type Terms } from '../sql/scope';
 import type { Session } from '../sql/session';
 import { tryToRun, unknownAnswer } from '../sql/statements';
-import { warnOnce } from '../warning';
 import type { Transactor } from './begin';
 import type { Ending, OuterScope } from './commit';
 
-const OLD_SCHEMA =
-  'this database lacks holdfast_begin, or does not grant it, so a rollback just before the commit would pass for a ' +
-  `success; ${UPGRADE}, and grant the rights that docs/operation/schema.md lists`;
-
 export class MysqlScope extends Scope implements OuterScope {
-  readonly #origin: object;
   readonly #needsWitness: boolean;
-  #isFallback = false;
   /** The driver's connection, which still takes statements after the library has ended its transaction. */
   #connection?: Session;
 
-  constructor(session: Session, terms: Terms, { transact, isOwn }: Transactor) {
+  constructor(session: Session, terms: Terms, { isOwn }: Transactor) {
     super(session, terms);
-    this.#origin = session.origin ?? transact;
     this.#needsWitness = !isOwn;
-  }
-
-  get endsPermissions(): boolean {
-    return !this.#isFallback;
   }
 
   /** MySQL cannot refuse a commit, so the work is undone here, in case `begin` swallows the error and commits. */
   async abandon(hasWorkToUndo: boolean): Promise<void> {
     if (hasWorkToUndo && !this.hasLibraryEnded) await this.undo();
-    if (!this.#isFallback) await this.#endPermission();
+    await this.#endPermission();
   }
 
   /** Without the chain, a statement that the work still sends would commit by itself. */
   override undo(): Promise<boolean> {
-    return this.#isFallback ? super.undo() : tryToRun(this.session, 'ROLLBACK AND CHAIN');
+    return tryToRun(this.session, 'ROLLBACK AND CHAIN');
   }
 
   leave(reported: Ending): Ending | undefined {
-    return this.#needsWitness && !this.#isFallback ? undefined : reported;
+    return this.#needsWitness ? undefined : reported;
   }
 
   /** Only the second routine can tell a missing witness from a server that lags. */
@@ -66,27 +53,12 @@ export class MysqlScope extends Scope implements OuterScope {
     }
   }
 
-  /** With a lock, it prefers the routine that can take over from a silent holder. */
-  protected override sendOpen(literals: string): Promise<Answer> {
-    const begin = (routine: 'holdfast_begin' | 'holdfast_begin_v2', older: () => Promise<Answer>): Promise<Answer> =>
-      preferring(this.#origin, routine, () => this.#begin(routine, literals), older);
-    const withoutTakeOver = (): Promise<Answer> => begin('holdfast_begin', () => this.#fallBack(literals));
-    return this.terms.stamps.length > 0 ? begin('holdfast_begin_v2', withoutTakeOver) : withoutTakeOver();
-  }
-
-  #fallBack(literals: string): Promise<Answer> {
-    if (this.#needsWitness) warnOnce('old schema', OLD_SCHEMA);
-    this.#isFallback = true;
-    return super.sendOpen(literals);
-  }
-
-  protected override sendClose(result: string): Promise<Answer> {
-    if (this.#isFallback) return super.sendClose(result);
-    return this.call(`holdfast_end('${this.nonce}', '${result}', ${this.#needsWitness})`, 'closed');
-  }
-
-  /** A driver learns of a done key by an error, which saves a round trip. A library would log that error. */
-  async #begin(routine: string, literals: string): Promise<Answer> {
+  /**
+   * Only holdfast_begin_v2 can take over from a lock's silent holder. A driver learns of a done key by an error, which
+   * saves a round trip. A library would log that error.
+   */
+  protected override async sendOpen(literals: string): Promise<Answer> {
+    const routine = this.terms.stamps.length > 0 ? 'holdfast_begin_v2' : 'holdfast_begin';
     const raises = this.session.kind === 'driver';
     this.#connection = await connectionOf(this.session);
     try {
@@ -95,6 +67,10 @@ export class MysqlScope extends Scope implements OuterScope {
       if (codeOf(error) === 'LK006') return this.select('@holdfast_answer');
       throw error;
     }
+  }
+
+  protected override sendClose(result: string): Promise<Answer> {
+    return this.call(`holdfast_end('${this.nonce}', '${result}', ${this.#needsWitness})`, 'closed');
   }
 
   /** The connection may already serve another call, whose permission must stay. */

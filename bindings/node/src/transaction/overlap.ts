@@ -55,10 +55,6 @@ export class Overlap {
     const conflict = translateConflict(error);
     if (conflict === error) return;
     this.conflict ??= conflict;
-    this.noteRollback();
-  }
-
-  noteRollback(): void {
     this.hasStrayWrites ||= this.#siblings().some((call) => call.isWorking);
   }
 

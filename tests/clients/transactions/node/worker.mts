@@ -113,7 +113,7 @@ const transact: Form = async (call, given) => {
   return holdfast.transaction(begin, body, options as holdfast.KeyOptions);
 };
 
-/** The form that releases before `transaction()` teach. */
+/** The calls for a transaction that is already open. */
 function joined(call: Call, outer?: object): Promise<unknown> {
   const { key, request, keep, wait, lease, every } = call.options;
 
@@ -156,7 +156,7 @@ function describe(error: unknown): string {
   if (error instanceof ApplicationError) return 'failed';
   const isOwn = error instanceof holdfast.HoldfastError;
   const line = isOwn ? `${error.code} ${error.message}` : `other ${withCauses(error)}`;
-  const doubt = holdfast.isInDoubt?.(error) ? '; it may or may not have succeeded' : ''; // a release lacks it
+  const doubt = holdfast.isInDoubt(error) ? '; it may or may not have succeeded' : '';
   return line.replace(/\s+/g, ' ') + doubt;
 }
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: MIT
 import { EntitySchema, MikroORM, RequestContext } from '@mikro-orm/core';
 import type { SqlEntityManager } from '@mikro-orm/postgresql';
-import { adapt, onceIn } from 'holdfast-locks';
 import type { Library, Target } from '../library.mjs';
 import { configOf } from './knex.mjs';
 
@@ -24,19 +23,11 @@ async function ormOf(target: Target): Promise<MikroORM> {
 export async function connect(target: Target): Promise<Library<SqlEntityManager>> {
   const orm = await ormOf(target);
   const global = orm.em as SqlEntityManager;
-  // The client of 0.5.0 does not know MikroORM, and gets it adapted, as its manual says.
-  const isKnown = await onceIn(global, 'probe', () => true).catch((error) => !/does not know/.test(error.message));
-  const dialect = target.isMysql ? 'mysql' : 'postgresql';
-
-  function transactIn<T>(outer: SqlEntityManager, body: (em: SqlEntityManager) => Promise<T>): Promise<T> {
-    return outer.transactional((em) => body(isKnown ? em : adapt(em, dialect, (sql) => em.execute(sql))));
-  }
-
   return {
-    database: isKnown ? global : global.getKnex(),
-    begin: (fn) => transactIn(global, fn),
-    beginInside: (em) => (fn) => transactIn(em, fn),
-    transact: (body) => transactIn(global, body),
+    database: global,
+    begin: (fn) => global.transactional(fn),
+    beginInside: (em) => (fn) => em.transactional(fn),
+    transact: (body) => global.transactional(body),
     peek: (id) => read(global, id),
     read,
     write: async (em, id, balance) => em.assign(await em.findOneOrFail(Account, id), { balance }),

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 /** The transactions that Holdfast itself runs on pg, mysql2 and mariadb, and the options of those drivers. */
 import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
 import { createRequire } from 'node:module';
 import { describe, test, type TestContext } from 'node:test';
 import { onceIn, transaction } from 'holdfast-locks';
@@ -8,6 +9,7 @@ import * as mariadb from 'mariadb';
 import { createConnection, type ConnectionOptions } from 'mysql2/promise';
 import { drizzle } from 'drizzle-orm/mysql2';
 import { Client, Pool } from 'pg';
+import type { Target } from '../library.mjs';
 import { mysqlAddress } from '../settings.mjs';
 import { beginOf, never, newAccount, newName, query, refused, store, targets, until, withLibraries } from './bank.mjs';
 
@@ -83,7 +85,32 @@ withLibraries((library, target) => {
     await query(target, `UPDATE holdfast_done SET result = NULL WHERE name = '${key}'`);
     assert.equal(await library.transact((tx) => onceIn(tx, key, never)), undefined);
   });
+
+  test('the marks of holdfast_try_once count as done, whatever their key', async () => {
+    const call = target.isMysql ? 'CALL' : 'SELECT';
+    const digest = createHash('sha256').update('body').digest('hex');
+    for (const suffix of ['plain', 'é東京😀', 'a\0b']) {
+      const [key, bare] = [newName() + suffix, newName() + suffix];
+      await library.transact(async (tx) => {
+        for (const each of [key, bare]) {
+          await library.sql(tx, `${call} holdfast_try_once(${storedName(target, each)}, '${digest}', 600000, 0)`);
+        }
+        await library.sql(tx, `${call} holdfast_complete(${storedName(target, key)}, 'paid')`);
+      });
+      const repeat = (each: string) => library.transact((tx) => onceIn(tx, each, never, { request: 'body' }));
+      assert.deepEqual([await repeat(key), await repeat(bare)], [Buffer.from('paid'), undefined]);
+      assert.deepEqual(await transaction(beginOf(library), never, { key, request: 'body' }), Buffer.from('paid'));
+    }
+  });
 }, 'pg', 'mysql2', 'mysql2-callback', 'mariadb');
+
+/** An expression for the name that the clients up to 0.9.0 gave to holdfast_try_once. */
+function storedName({ isMysql }: Target, key: string): string {
+  const hex = Buffer.from(key).toString('hex');
+  if (isMysql) return `CONVERT(X'${hex}' USING utf8mb4)`;
+  if (key.includes('\0')) return `'#holdfast-sha256-${createHash('sha256').update(key).digest('hex')}'`;
+  return `convert_from(decode('${hex}', 'hex'), 'UTF8')`;
+}
 
 /** Both forms, with two keys that latin1 would merge. */
 async function checkKeysAndResults(db: Driver): Promise<void> {

@@ -48,13 +48,6 @@ async function protectedDatabase(server: Target): Promise<Target> {
   return target;
 }
 
-/** A client treats it as a database with the schema of 0.8. */
-async function withoutEnter(server: Target): Promise<Target> {
-  const target = await protectedDatabase(server);
-  await query(target, 'DROP PROCEDURE holdfast_enter');
-  return target;
-}
-
 let lastId = 0;
 
 function accountIn(library: Library, target: Target) {
@@ -90,7 +83,6 @@ async function hold(t: TestContext, target: Target, name: string): Promise<() =>
 
 const banks = await Promise.all(targets.map(protectedDatabase));
 const mysqlBanks = banks.filter(({ isMysql }) => isMysql);
-const oldBanks = await Promise.all(targets.filter(({ isMysql }) => isMysql).map(withoutEnter));
 const chosen = process.env.HF_QUICK ? ['pg', 'mysql2', 'send'] : [];
 
 withLibrariesAt(banks, (library, target) => {
@@ -184,7 +176,7 @@ withLibrariesAt(banks, (library, target) => {
   });
 }, 'pg', 'mysql2', 'prisma', 'sequelize');
 
-withLibrariesAt([...mysqlBanks, ...oldBanks], (library, target, name) => {
+withLibrariesAt(mysqlBanks, (library, target, name) => {
   test('overlapping calls that cross each other double nothing', async () => {
     const accounts = times(2, () => accountIn(library, target));
     async function all(tx: object, list: typeof accounts): Promise<void> {
@@ -434,7 +426,7 @@ for (const target of banks) {
     test('it says how to get a missing routine', async (t) => {
       const db = await connection(t, await emptyDatabase(target));
       await db.query('BEGIN');
-      await refused(lockIn(db, 'a', never), 'HF_ETRANSACTION', /holdfast_lock.*installGuards/);
+      await refused(lockIn(db, 'a', never), 'HF_ETRANSACTION', /holdfast_(lock|enter).*installGuards/);
     });
 
     test('it waits for plain SQL in any charset', async (t) => {

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MIT
-/** The permission to write protected tables, and databases that lack the newer routines. */
+/** The permission to write protected tables, and what else differs on MySQL. */
 import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
 import { describe, test, type TestContext } from 'node:test';
-import { installGuards, onceIn, type Begin } from 'holdfast-locks';
+import { installGuards, lockIn, onceIn, transaction, type Begin } from 'holdfast-locks';
 import knex, { type Knex } from 'knex';
 import { createConnection } from 'mysql2/promise';
 import { DataSource } from 'typeorm';
@@ -42,17 +43,39 @@ for (const target of targets.filter(({ isMysql }) => isMysql)) {
       }
     });
 
-    test('a missing routine is remembered for its database alone, until the upgrade', async (t) => {
-      const { db } = await newDatabase(t);
-      await db.raw('DROP PROCEDURE holdfast_begin_v2');
-      await db.raw('DROP PROCEDURE holdfast_begin');
-      let errors = 0;
-      db.on('query-error', () => errors++);
-      for (let call = 0; call < 3; call++) assert.equal(await guarded(db, isPermitted), false);
-      assert.equal(errors, 2);
-      assert.equal(await guarded(withOneConnection(t, target.url), isPermitted), true);
-      await installGuards(db);
-      assert.equal(await guarded(db, isPermitted), true);
+    test('a call does not go on without the routine of its first step', async (t) => {
+      const { url, db } = await newDatabase(t);
+      const connection = await createConnection(url);
+      t.after(() => connection.end());
+      const inOpen = async (call: () => Promise<unknown>) => {
+        await connection.beginTransaction();
+        await call().finally(() => connection.rollback());
+      };
+      const calls = {
+        begin: (work: () => unknown) => transaction((fn) => db.transaction(fn), work, { key: newName() }),
+        begin_v2: (work: () => unknown) => guarded(db, work),
+        enter: (work: () => unknown) => db.transaction((trx) => lockIn(trx, 'a', work)),
+        open: (work: () => unknown) => inOpen(() => onceIn(connection, 'a', work)),
+        open_v2: () => store.withLock(newName(), (grant) => db.transaction((trx) => grant.guard(trx))),
+        join_v2: () => store.withLock(newName(), (grant) => inOpen(() => grant.guard(connection))),
+      };
+      for (const [routine, call] of Object.entries(calls)) {
+        await db.raw(`DROP PROCEDURE holdfast_${routine}`);
+        await refused(call(never), 'HF_ETRANSACTION', new RegExp(`holdfast_${routine} .*--guards mysql`));
+        assert.equal(await isPermitted(db), false);
+        await installGuards(db);
+        await call(() => {});
+      }
+    });
+
+    test("lockIn tells a missing holdfast_leave from the work's USE of another database", async (t) => {
+      const { name, db } = await newDatabase(t);
+      await db.transaction((trx) => lockIn(trx, 'a', () => trx.raw('USE information_schema')));
+      assert.equal(await isPermitted(db), false);
+      await db.raw(`USE ${name}`);
+      await db.raw('DROP PROCEDURE holdfast_leave');
+      await refused(db.transaction((trx) => lockIn(trx, 'a', () => {})), 'HF_ETRANSACTION', /holdfast_leave .*owner/);
+      assert.equal(await isPermitted(db), false);
     });
 
     test("a guard in an ORM's transaction names the step that ends a silent holder", async (t) => {
@@ -74,30 +97,43 @@ for (const target of targets.filter(({ isMysql }) => isMysql)) {
       await guard();
     });
 
-    test('the rights of 0.5.0 are enough', async (t) => {
+    test('a denied routine says what to grant', async (t) => {
       const { name, url, db } = await newDatabase(t);
-      const account = `${name}@'127.0.0.1'`;
-      const asUser = Object.assign(new URL(url), { username: name }).href;
-      const grant = (routine: string) => db.raw(`GRANT EXECUTE ON PROCEDURE holdfast_${routine} TO ${account}`);
-      await db.raw(`CREATE USER ${account}`);
-      for (const routine of ['try_once', 'complete']) await grant(routine);
-      const connection = await createConnection(asUser);
+      await db.raw(`CREATE USER ${name}@'127.0.0.1'`);
+      for (const routine of ['try_once', 'complete', 'lock']) {
+        await db.raw(`GRANT EXECUTE ON PROCEDURE holdfast_${routine} TO ${name}@'127.0.0.1'`);
+      }
+      const connection = await createConnection(Object.assign(new URL(url), { username: name }).href);
       t.after(() => connection.end());
+      await refused(store.transaction(newName(), connection, never), 'HF_ETRANSACTION', /grant this account/);
       await connection.beginTransaction();
-      for (const work of [() => 'paid', never]) assert.equal(await onceIn(connection, 'order', work), 'paid');
-      await connection.commit();
-      for (const routine of ['open', 'close', 'undo']) await grant(routine);
-      assert.equal(await guarded(withOneConnection(t, asUser), isPermitted), false);
+      await refused(onceIn(connection, 'order', never), 'HF_ETRANSACTION', /grant this account/);
+      await refused(lockIn(connection, 'order', never), 'HF_ETRANSACTION', /grant this account/);
+    });
+
+    test('an account that may create nothing can install only over a current schema', async (t) => {
+      const { name, url, db } = await newDatabase(t);
+      await db.raw(`CREATE USER ${name}@'127.0.0.1'`);
+      await db.raw(`GRANT SELECT, EXECUTE ON ${name}.* TO ${name}@'127.0.0.1'`);
+      const asUser = withOneConnection(t, Object.assign(new URL(url), { username: name }).href);
+      await installGuards(asUser);
+      await db.raw('DROP PROCEDURE holdfast_enter');
+      await refused(installGuards(asUser), 'HF_ETRANSACTION', /owner must install.*on the primary/);
     });
 
     test('onceIn reads a result of more than half a packet', async (t) => {
       const connection = await createConnection(target.url);
       t.after(() => connection.end());
       const [[size]] = await query(target, 'SELECT @@max_allowed_packet DIV 2 + 1');
-      const key = newName();
+      const [plain, withNul, hashed] = [newName(), `${newName()}\0`, `${newName()}\0`];
+      const hashedName = `#holdfast-sha256-${createHash('sha256').update(hashed).digest('hex')}`;
+      const insert = "INSERT INTO holdfast_done VALUES (?, '', REPEAT('x', ?), 1, '9999-01-01')";
       await connection.beginTransaction();
-      await connection.query(`INSERT INTO holdfast_done VALUES ('${key}', '', REPEAT('x', ${size}), 1, '9999-01-01')`);
-      assert.equal((await onceIn<Buffer>(connection, key, never)).length, size);
+      for (const [key, name] of [[plain, plain], [withNul, withNul], [hashed, hashedName]]) {
+        await connection.query(insert, [name, size]);
+        assert.equal((await onceIn<Buffer>(connection, key, never)).length, size);
+      }
+      await refused(onceIn(connection, plain, never, { request: 'another' }), 'HF_MISMATCH');
     });
 
     test('a result beyond the packet size says so', async (t) => {
