@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: MIT
-"""The statements around a block: with the routines that open and close it, and with the older ones."""
+"""The statements that open and close a block."""
 
-import uuid
 from contextlib import ExitStack, closing, nullcontext, suppress
+from hashlib import sha256
 
 import psycopg
 import pytest
@@ -10,14 +10,8 @@ import sqlalchemy.orm
 
 import holdfast
 from async_databases import DEPOSIT, opened, run, through
-from databases import Bank, connect, deadlock, only, scratch
+from databases import connect, deadlock, only, scratch
 from support import PATIENCE, in_loop
-
-# Each statement takes the schema one release back.
-DROPS = {
-    "postgresql": ["DROP FUNCTION holdfast_open"],
-    "mysql": ["DROP PROCEDURE holdfast_begin_v2", "DROP PROCEDURE holdfast_begin", "DROP PROCEDURE holdfast_open"],
-}
 
 
 def commit_unseen(bank):
@@ -57,64 +51,43 @@ def test_a_block_that_commits_is_no_success_and_its_mark_is_not_done(bank, local
                     pytest.fail("entered")
 
 
-def use_every_form(bank, local, name):
-    """Make five deposits."""
-    local.lock(name).transaction(bank.db)(bank.deposit)()
-    for _ in range(2):
+@only("sqlite3-plain", "psycopg-plain", "pymysql-plain")
+@pytest.mark.parametrize("stored", [None, b"", b"some"], ids=["bare", "empty", "result"])
+def test_a_mark_of_the_plain_routines_is_done(bank, local, name, stored):
+    """Clients up to 0.4 wrote their marks with holdfast_once, as plain SQL still may."""
+
+    def call(routine, *values):
+        verb = {
+            "sqlite": f"INSERT INTO {routine} VALUES",
+            "postgresql": f"SELECT {routine}",
+            "mysql": f"CALL {routine}",
+        }
+        with closing(bank.db.cursor()) as cursor:
+            marks = ",".join(["?" if bank.dialect == "sqlite" else "%s"] * len(values))
+            cursor.execute(f"{verb[bank.dialect]}({marks})", values)
+
+    for ending, request in (b"", None), ("東京😀".encode(), "payload"), (b"\0", None), (b"\xff", "payload"):
+        key = name.encode() + ending
+        row = f"#holdfast-sha256-{sha256(key).hexdigest()}" if len(ending) == 1 else key.decode()
         with bank.begun():
-            holdfast.once_in(bank.db, name + "joined")(bank.deposit)()
-        holdfast.once_in(bank.db, name + "alone")(bank.deposit)()
-        holdfast.once_in(bank.db, name + "locked", lock=local.lock(name), retries=1)(bank.deposit)()
-        local.once(name + "stored").transaction(bank.db)(bank.deposit)()
-        local.break_lock(name + "stored")
-
-
-@only("psycopg-plain", "psycopg2-session", "pymysql-session", "mysqldb-django")
-def test_a_schema_without_the_new_routines(bank, local, name):
-    with scratch(bank) as old:
-        use_every_form(old, local, name + "before")  # so the package expects the routines
-        for drop in DROPS[bank.dialect]:
-            old.outside(drop)
-            use_every_form(old, local, name + drop)
-        with closing(Bank(f"{bank.driver}-{bank.layer}", old.url)) as fresh:
-            use_every_form(fresh, local, name)
-        balance = 5 * (len(DROPS[bank.dialect]) + 2)
-        assert old.balance == balance
-        assert not old.outside("SELECT count(*) FROM holdfast_done WHERE result IS NULL OR length(result) = 0")
-        holdfast.install_guards(old.db)
-        use_every_form(old, local, name)
-        assert old.balance == balance + 1
+            call("holdfast_once", row, sha256(request.encode()).hexdigest() if request else "", 3_600_000)
+            if stored is not None:
+                call("holdfast_complete", row, stored)
+        forms = [holdfast.once_in(bank.db, key, request=request, lock=lock) for lock in (None, local.lock(name))]
+        if ending != b"\0":  # no store takes that
+            forms.append(local.once(key, request=request).transaction(bank.db))
+        assert {form(bank.deposit)() for form in forms} == {stored or b""}
+        with bank.begun(), holdfast.once_in(bank.db, key, request=request) as job:
+            assert (job.done, job.result) == (True, stored or b"")
+        with pytest.raises(holdfast.Mismatch):
+            holdfast.once_in(bank.db, key, request="another")(bank.deposit)()
+    assert bank.balance == 0
 
 
 @only("psycopg-plain", "pymysql-plain")
-def test_an_account_without_rights_on_the_new_routines(bank, local, name):
-    user = f"u{uuid.uuid4().hex[:16]}"
-    with scratch(bank) as admin:
-        if bank.dialect == "postgresql":
-            admin.outside(
-                f"CREATE USER {user}",
-                f"GRANT ALL ON ALL TABLES IN SCHEMA public TO {user}",
-                "REVOKE ALL ON FUNCTION holdfast_open, holdfast_close FROM PUBLIC",
-            )
-        else:
-            older = "guard", "join", "once", "try_once", "complete"
-            admin.outside(
-                f"CREATE USER {user}@'127.0.0.1'",
-                *(f"GRANT SELECT, UPDATE ON {table} TO {user}@'127.0.0.1'" for table in ("account", "holdfast_done")),
-                *(f"GRANT EXECUTE ON PROCEDURE holdfast_{routine} TO {user}@'127.0.0.1'" for routine in older),
-            )
-        with closing(Bank(f"{bank.driver}-plain", admin.url.replace("//app", f"//{user}"))) as limited:
-            use_every_form(limited, local, name)
-        assert admin.balance == 5
-
-
-@only("psycopg-plain", "pymysql-plain")
-@pytest.mark.parametrize("has_routines", [True, False])
-def test_no_charset_merges_two_keys(bank, name, has_routines):
+def test_no_charset_merges_two_keys(bank):
     keys = ["東京", "大阪", "Köln", "Kóln", "😀", "😁", "\\'", "\0", "\udcff"]
     with scratch(bank) as usual, usual.rival() as odd:
-        if not has_routines:
-            usual.outside(*DROPS[bank.dialect])
         with odd.begun():
             odd.run("SET NAMES 'latin1'" if bank.dialect == "postgresql" else "SET NAMES utf8mb3, sql_mode = ''")
         assert [holdfast.once_in(odd.db, key)(lambda key: key)(key) for key in keys] == keys

@@ -140,7 +140,7 @@ def test_a_missing_routine(bank, name):
     if bank.dialect != "sqlite":
         bank.outside(f"CREATE DATABASE {url.rpartition('/')[2]}")
     with closing(Bank(f"{bank.driver}-{bank.layer}", url)) as empty, empty.begun():
-        with pytest.raises(holdfast.TransactionError, match="install the schema again"):
+        with pytest.raises(holdfast.TransactionError, match=f"holdfast schema --guards {bank.dialect}"):
             holdfast.lock_in(empty.db, name)
 
 

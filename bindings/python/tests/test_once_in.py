@@ -418,11 +418,14 @@ def test_a_key_in_a_script_is_the_key_of_a_parameter(bank, name, setting):
             assert (job.done, job.result) == (True, b"\\'\0")
 
 
-@only("psycopg-plain")
-def test_the_routines_take_a_script_without_standard_strings(bank, name):
+@only("psycopg-session", "psycopg2-session")
+def test_the_routines_take_a_script_without_standard_strings(bank, local, name):
     with bank.begun():
         bank.run("SET standard_conforming_strings = off")
-        bank.db.execute(f"SELECT 1; SELECT holdfast_try_once('{name}', '', 1000, 0)")
+        local.lock(name).join(bank.db)
+        holdfast.lock_in(bank.db, name + "other")
+        bank.deposit()
+    assert bank.balance == 1
 
 
 @pytest.mark.parametrize("result", [b"", b"some"])

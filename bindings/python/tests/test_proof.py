@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""A lock proves at its end that its transaction has not lost it, on today's schema and on that of 0.8."""
+"""A lock proves at its end that its transaction has not lost it."""
 
 import asyncio
 import itertools
@@ -21,19 +21,17 @@ NAME = "account:1"
 
 @pytest.fixture(scope="module")
 def urls():
-    return {}
+    return []
 
 
-@pytest.fixture(params=["today", "0.8"])
-def vault(request, bank, urls):
+@pytest.fixture
+def vault(bank, urls):
     """Like `bank`, on MySQL with a protected account."""
-    if request.param not in urls:
+    if not urls:
         with scratch(bank) as new:
             protect(new)
-            if request.param == "0.8":
-                new.outside("DROP PROCEDURE holdfast_enter", "DROP PROCEDURE holdfast_leave")
-            urls[request.param] = new.url
-    with closing(Bank(f"{bank.driver}-{bank.layer}", urls[request.param], sqlalchemy.QueuePool)) as vault:
+            urls.append(new.url)
+    with closing(Bank(f"{bank.driver}-{bank.layer}", urls[0], sqlalchemy.QueuePool)) as vault:
         reset = "UPDATE account SET balance = 0", "DELETE FROM holdfast_guards"
         vault.outside("BEGIN", "CALL holdfast_bypass(60)", *reset, "COMMIT")
         yield vault

@@ -46,7 +46,7 @@ def code_and_advice(error):
 
 def test_the_code_and_the_advice(vector):
     code, advice = code_and_advice(driver_error(vector))
-    assert code == (None if "python" in vector.get("no_code_in", "") else vector["code"])
+    assert code == vector["code"]
     assert code is None or vector.get("advice", "") in advice
     assert "wrong_advice" not in vector or vector["wrong_advice"] not in advice
 
@@ -56,7 +56,6 @@ def test_the_next_step(vector):
         return [f"'{vector['sqlstate']}'" in sql]
 
     error, step = driver_error(vector), vector.get("next")
-    assert refusals.is_missing_routine(error) == (step == "fall back")
     assert complete(take_over.is_asked_for(error, ask_for_the_state)) == (step == "end silent")
     take_over.note_ended(error)
     assert ("may have ended" in str(error)) == (step == "note take-over")

@@ -150,7 +150,7 @@ async def test_a_job_that_has_seen_its_own_loss_is_rolled_back(bank, way, local,
 
 @only("sqlite3-plain")
 @pytest.mark.parametrize("limit", ["lease", "max_hold"])
-def test_work_that_outlasts_its_limit_is_repeated(bank, local, name, monkeypatch, limit):
+def test_work_that_outlasts_its_limit_is_repeated(bank, local, name, limit):
     lock, runs = local.lock(name, **{limit: 0.5}), []
 
     @holdfast.once_in(bank.db, name, lock=lock, retries=2)
@@ -159,9 +159,6 @@ def test_work_that_outlasts_its_limit_is_repeated(bank, local, name, monkeypatch
         runs.append(lock.lost.wait(60))
         bank.deposit()
 
-    with pytest.raises(holdfast.SerializationFailure, match=r"more time.*HOLDFAST_COMMIT_AFTER_LOSS=1"):
+    with pytest.raises(holdfast.SerializationFailure, match=r"more time$"):
         work()
     assert (runs, bank.balance) == ([True] * 3, 0)
-    monkeypatch.setenv("HOLDFAST_COMMIT_AFTER_LOSS", "1")
-    work()
-    assert bank.balance == 1

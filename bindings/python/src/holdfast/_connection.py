@@ -25,7 +25,7 @@ _RETRY_MS = 250
 
 
 class Connection:
-    """Opens a client on first use, and again after fork() or unpickling."""
+    """Opens a client on first use, and again after fork() or unpickling. A stored pickle may lack `require_shared`."""
 
     def __init__(
         self, url: str | None, note: str | None, watchdog_ms: int, server_timeout_ms: int, require_shared: bool = False
@@ -44,8 +44,7 @@ class Connection:
         if self.is_private():
             text = "a memory: store cannot be pickled, because it excludes no other process"
             raise TypeError(f"{text}; use {_system.SHARED_STORE}")
-        newer = (True,) if self._require_shared else ()  # earlier releases can read a pickle without it
-        return Connection, (self._url, *self._options, *newer)
+        return Connection, (self._url, *self._options, self._require_shared)
 
     def resolve(self) -> Connection:
         return self

@@ -319,12 +319,11 @@ class Lock(TransactionalLock):
                 holder's update.
             expire: Pass False with SQLAlchemy. The session's other objects then keep their values, as they do with FOR
                 UPDATE, and a flush raises OutdatedObject if it would write one of them whose row has changed. The
-                default is superseded: it expires them all, which loses a collection's filter and a version's check.
+                default expires them all, which loses a collection's filter and a version's check.
             within: The longest wait for the lock and the guard together. With `within=10`, a call that has waited 7 s
-                for the lock waits at most 3 s at the guard. It does not limit the block. Always pass it: a call
-                without `within` is superseded, although it keeps working. A wait for a pool's connection, or for SQLite
-                to begin the transaction, ends only by the timeout of that pool or connection. `within` and `retries`
-                each turn on the strict checks, which `Transaction` describes.
+                for the lock waits at most 3 s at the guard. It does not limit the block. Always pass it. A wait
+                for a pool's connection, or for SQLite to begin the transaction, ends only by the timeout of that pool
+                or connection. `within` and `retries` each turn on the strict checks, which `Transaction` describes.
             timeout: The longest wait at the guard alone, where the open transaction of an earlier holder can block it.
                 Without `timeout` and `within`, only the server limits that wait. The lock has its own timeout.
             retries: How often a decorated function is called again after Stale or SerializationFailure. Each try

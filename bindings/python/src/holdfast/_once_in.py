@@ -202,7 +202,7 @@ def once_in(
 
     Pass `commit=True` or a lock, so that a success is always a commit. Without them, the call joins a transaction that
     is open, and you must commit that. With a Session and with most drivers, even the read of a login opens one.
-    Outside a transaction, that plain form is superseded, as is a call without `within`. Both keep working.
+    So use that plain form only inside a transaction. In either form, pass `within`.
 
     In an open transaction, the block runs under a savepoint, and Busy leaves the transaction's earlier writes intact.
     If a statement has begun that transaction implicitly, and it ends without a commit, Holdfast logs that the work is

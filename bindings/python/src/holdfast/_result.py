@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 """The stored form of a job's result.
 
-Bytes are stored as they are, so the command, C and version 0.1 share them. Anything else follows a tag.
+Bytes are stored as they are, so the command and C share them. Anything else follows a tag.
 docs/internals/formats.md describes the format, and tests/clients/vectors/results.json has examples.
 """
 
@@ -16,7 +16,7 @@ from ._native import RESULT_MAX
 
 _TAG = b"\x1eholdfast:"
 _BYTES, _JSON, _LOST = _TAG + b"bytes\n", _TAG + b"json\n", _TAG + b"lost\n"
-# A version that knows only plain JSON must raise ResultLost, and not return another value.
+# This tag begins like _LOST, so a reader that knows only plain JSON raises ResultLost, and returns no other value.
 _TYPED = _LOST + b"a later version wrote a UUID, a decimal or a time\n"
 CUT = _LOST + b"it was cut at 64 KiB"
 

@@ -7,8 +7,8 @@ from collections.abc import Sequence
 
 from ._guards import rules
 from ._guards.adapters import require_dialect
+from ._guards.refusals import installing
 from ._guards.schema import MYSQL_EXISTING, MYSQL_TOO_OLD, check_version, mysql_script, statements, take_over_statements
-from ._guards.transactions import known_routines
 from ._options import Seconds
 
 TABLES = frozenset(
@@ -35,13 +35,14 @@ def install_guards(*, take_over: Seconds | None = None) -> None:
 
     setting = take_over_statements(_dialect(), take_over)
     if _dialect() != "mysql":
-        _run([*statements(_dialect(), ""), *setting])
+        script = [*statements(_dialect(), "")]
     elif op.get_context().as_sql:
-        _run([*mysql_script(), *setting])
+        script = mysql_script()
     else:
         check_version(op.get_bind().exec_driver_sql(MYSQL_TOO_OLD).scalar())
-        _run([*statements("mysql", op.get_bind().exec_driver_sql(MYSQL_EXISTING).scalar()), *setting])
-    known_routines.forget_all()
+        script = [*statements("mysql", op.get_bind().exec_driver_sql(MYSQL_EXISTING).scalar())]
+    with installing():
+        _run([*script, *setting])
 
 
 def protect(

@@ -50,7 +50,7 @@ def test_alembic_installs_the_guards_and_keeps_all_tables(bank, name):
 @only("psycopg-django")
 def test_the_last_migration_upgrades_the_schema(bank):
     with closing(Bank("psycopg-django", new_database(bank))) as new:
-        call_command("migrate", "holdfast", "0003", database=new.db.alias, verbosity=0)
+        call_command("migrate", "holdfast", "0010", database=new.db.alias, verbosity=0)
         new.outside("DROP FUNCTION holdfast_protect")
         call_command("migrate", database=new.db.alias, verbosity=0)
         assert new.outside("SELECT to_regproc('holdfast_protect')")

@@ -65,7 +65,6 @@ def test_the_guides_form_is_never_worse(bank, driver, part):
 
 @on("psycopg")
 def test_the_generator_finds_the_harm_of_the_default(bank, driver):
-    """This test also runs against c59d9212, which has no other form."""
     verdicts = asyncio.run(judge_all(bank, driver, SEEDS if "HF_SEEDS" in os.environ else HARMED, {}))
     for fault in "without a rival: a wrong row", "beside a rival: a wrong row", "after the commit":
         assert any(fault in verdict for verdict in verdicts), fault

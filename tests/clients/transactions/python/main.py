@@ -50,8 +50,8 @@ def answer(library: Library, line: str) -> str:
         return "failed"
     except Exception as error:
         code = next((code for kind, code in CODES.items() if isinstance(error, kind)), "other")
-        is_in_doubt = hasattr(holdfast, "is_in_doubt") and holdfast.is_in_doubt(error)  # a release lacks it
-        return " ".join([code, *describe(error).split()]) + "; it may or may not have succeeded" * is_in_doubt
+        doubt = "; it may or may not have succeeded" if holdfast.is_in_doubt(error) else ""
+        return " ".join([code, *describe(error).split()]) + doubt
     return f"ok {result.decode() if isinstance(result, bytes) else result or ''}"
 
 

@@ -18,7 +18,6 @@ _CLOSED = "the guarded transaction was ended inside its block, because its conne
 _CLOSED_IN_DRIVER = re.compile(r"connection .*(closed|released back to the pool)|^\(?0\b")  # 0 is PyMySQL's number
 _EVENTS_MODULE = "sqlalchemy.event.attr"
 _LOCKS = re.compile(r"\bholdfast_(enter|lock)\b", re.I)
-_IS_LOST_LOCK = "_holdfast_is_lost_lock"
 
 _CLASSES: dict[str, type[Error]] = {
     "LK001": Stale,
@@ -83,8 +82,7 @@ def needed_repair(error: Exception) -> str | None:
 
 def _refusal_code(error: Exception) -> str | None:
     """Return a code such as LK001. On SQLite and Redis it is only in the text, and so is LK008 on PostgreSQL."""
-    number = next((each for each in _of_driver(error).args[:1] if type(each) is int), None)
-    code = number or _state(error)
+    code = _number(error) or _state(error)
     if code in (None, "40001"):
         found = re.search(r"holdfast LK(\d+): ", text_of(error))
     else:
@@ -92,15 +90,58 @@ def _refusal_code(error: Exception) -> str | None:
     return f"LK{found[1]}" if found else None
 
 
-def _lacks_schema(error: Exception) -> bool:
-    """A server may translate its message, but not the name in it."""
+def _dialect_of(error: BaseException) -> str:
+    return "mysql" if _number(error) else "postgresql" if _state(error) else "sqlite"
+
+
+def _installation(error: BaseException) -> str:
+    return (
+        "with holdfast.install_guards(db), by migrating the app holdfast.django, or by applying the output of "
+        f"`holdfast schema --guards {_dialect_of(error)}`"
+    )
+
+
+def schema_error(error: Exception) -> TransactionError | None:
+    """Return the exception for a routine or table of Holdfast's that is missing or denied, or None for another error.
+
+    A server may translate its message, but not the name in it. MySQL may also call a missing routine denied.
+    """
     line = text_of(error).partition("\n")[0]
-    is_missing = _has_code(error, ("42883", "42P01", "42703", "42704"), (1305, 1146, 1932)) or "no such table" in line
-    return is_missing and "holdfast_" in line
+    if isinstance(error, Error) or "holdfast_" not in line or is_missing_savepoint(error):
+        return None
+    if _has_code(error, ("42883", "42P01", "42703", "42704"), (1305, 1146, 1932)) or "no such table" in line:
+        return TransactionError(
+            f"this database lacks Holdfast's schema, or a part of it ({line}); the schema's owner must install it, "
+            + _installation(error)
+        )
+    if _has_code(error, ("42501",), (1142, 1143, 1370)):
+        rights = "SELECT, INSERT and UPDATE" if _dialect_of(error) == "postgresql" else "SELECT"
+        return TransactionError(
+            f"this account may not use Holdfast's schema ({line}); grant it EXECUTE on the routines, and {rights} on "
+            "holdfast_guards and holdfast_done: see docs/operation/schema.md. If a routine is missing, the schema's "
+            f"owner must install it, {_installation(error)}"
+        )
+    return None
 
 
-def lacks_lock(error: Exception) -> bool:
-    return is_missing_routine(error) or _lacks_schema(error)
+def raise_if_schema_error(error: Exception) -> None:
+    if refusal := schema_error(error):
+        raise refusal from error
+
+
+@contextmanager
+def installing() -> Iterator[None]:
+    """Surround the statements of the schema. They create nothing if it is current, so any account may send them."""
+    try:
+        yield
+    except Exception as error:
+        if not _has_code(error, ("42501", "25006"), (1044, 1142, 1290, 1792, 1836)):
+            raise
+        raise TransactionError(
+            "Holdfast's schema is missing or outdated, and this connection may not change it "
+            f"({text_of(error).splitlines()[0]}); the schema's owner must install it on the primary, "
+            + _installation(error)
+        ) from error
 
 
 def raise_if_refusal(error: Exception, name: str, routine: str = "guard") -> None:
@@ -119,11 +160,12 @@ def raise_if_refusal(error: Exception, name: str, routine: str = "guard") -> Non
         raise _CLASSES.get(code, Error)(f"the {routine} of {name!r} says: {reason} ({code})") from error
     if _has_code(error, (), (1449,)):
         raise TransactionError(f"{text}; create that account, and grant it rights on this database") from error
-    if _lacks_schema(error):
-        raise TransactionError(
-            "this database has no guards, or those of an older version; run holdfast.install_guards(db) once, "
-            "or migrate the app holdfast.django"
-        ) from error
+    raise_if_schema_error(error)
+
+
+def _number(error: BaseException) -> int | None:
+    """Return MySQL's number of the error."""
+    return next((each for each in _of_driver(error).args[:1] if type(each) is int), None)
 
 
 def _state(error: BaseException) -> object:
@@ -138,12 +180,6 @@ def _has_code(error: BaseException, states: tuple[str, ...], numbers: tuple[int,
     return _state(error) in states or any(_of_driver(error).args[:1] == (number,) for number in numbers)
 
 
-def is_missing_routine(error: BaseException) -> bool:
-    """Return whether a routine does not exist, or is not granted."""
-    is_savepoint = "SAVEPOINT holdfast_" in text_of(error)  # MySQL has the same number for that
-    return _has_code(error, ("42883", "42501"), (1305, 1370)) and not is_savepoint
-
-
 def is_missing_savepoint(error: BaseException) -> bool:
     is_of_mysql = _has_code(error, (), (1305,)) and "SAVEPOINT" in text_of(error)
     return is_of_mysql or _has_code(error, ("3B001", "25P01"), ()) or "no such savepoint" in text_of(error)
@@ -156,11 +192,6 @@ def is_aborted(error: Exception) -> bool:
 
 def is_read_only(error: Exception) -> bool:
     return _has_code(error, ("25006",), (1792,))
-
-
-def may_not_create(error: Exception) -> bool:
-    """Return whether MySQL has refused a new routine, for lack of the right or because the server is read-only."""
-    return _has_code(error, (), (1044, 1290))
 
 
 def is_from_hook(error: BaseException) -> bool:
@@ -194,7 +225,7 @@ def ends_mysql_transaction(error: BaseException, sql: str = "") -> bool:
 
 def has_left(error: BaseException) -> bool:
     """Return whether a leave has taken its permission back, and only its proof has failed."""
-    return hasattr(error, _IS_LOST_LOCK) or _has_code(error, (), (31008, 31010, 31016))
+    return _has_code(error, (), (31008, 31010, 31016))
 
 
 def has_work_ended_transaction(error: BaseException) -> bool:
@@ -210,19 +241,17 @@ def raise_if_lock_lost(error: BaseException) -> None:
             f"this transaction cannot commit, because it conflicts with another one ({text_of(error)}); roll back and "
             "retry it"
         ) from error
-    refuse_lost_lock(text_of(error), error)
+    _refuse_commit(text_of(error), error)
 
 
-def refuse_lost_lock(reason: str, cause: BaseException | None = None) -> NoReturn:
-    error = TransactionError(
+def _refuse_commit(reason: str, cause: BaseException | None = None) -> NoReturn:
+    raise TransactionError(
         f"this transaction cannot commit: {reason}; roll it back, and let database errors propagate"
-    )
-    vars(error)[_IS_LOST_LOCK] = True
-    raise error from cause
+    ) from cause
 
 
 def refuse_failed(cause: BaseException | None = None) -> NoReturn:
-    refuse_lost_lock("it has failed, and the work has gone on after that error", cause)
+    _refuse_commit("it has failed, and the work has gone on after that error", cause)
 
 
 @contextmanager
@@ -236,19 +265,9 @@ def refusing_failed() -> Iterator[None]:
         raise
 
 
-def may_not_read(error: Exception) -> bool:
-    """Return whether MySQL has refused a query for lack of a right or of a column."""
-    return _has_code(error, (), (1142, 1143, 1054))
-
-
 def is_out_of_reach(error: BaseException) -> bool:
     """Return whether MySQL lacks or denies a routine or a table, as it does after the USE of another database."""
     return _has_code(error, (), (1044, 1046, 1109, 1142, 1146, 1305, 1370))
-
-
-def is_from_protected_table(error: BaseException) -> bool:
-    """Only MySQL has this number, which stands for LK012."""
-    return any(type(code) is int and code == 31012 for code in _of_driver(error).args[:1])
 
 
 def wraps_conflict(error: BaseException) -> bool:

@@ -5,18 +5,15 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from contextlib import contextmanager
 from itertools import count
 from typing import Any
 
 from .. import _native
-from .._claims import log
 from .._errors import InvalidArgument, TransactionError, Unsupported
 from .._options import Seconds, to_ms
 from .adapters import database_of
-from .refusals import may_not_create, needed_repair, text_of
+from .refusals import installing, needed_repair, raise_if_schema_error
 from .support.blocking import complete
-from .transactions import known_routines
 from .transactions.steps import refuse_open
 
 _INSTALL_ADVICE = "Use engine.connect(), not begin(); in an Alembic revision, holdfast.alembic.install_guards()"
@@ -63,22 +60,6 @@ def take_over_statements(dialect: str, take_over: Seconds | None) -> list[str]:
     return [f"{'CALL' if dialect == 'mysql' else 'SELECT'} holdfast_take_over({silence_s(take_over)})"]
 
 
-@contextmanager
-def _keeping_older(existing: object) -> Iterator[None]:
-    """Let a program start that may not upgrade a whole, older schema of MySQL, with which the calls work.
-
-    Each schema ends with holdfast_check_definer. PostgreSQL's schema makes the same decision itself.
-    """
-    try:
-        yield
-    except Exception as error:
-        is_whole = all(f"<holdfast_{name}>" in str(existing) for name in ("guards", "done", "check_definer"))
-        if not (is_whole and may_not_create(error)):
-            raise
-        advice = "install it as its owner, on the primary"
-        log.warning("the schema of the guards stays at an older version: %s; %s", text_of(error), advice)
-
-
 async def _install(db: Any, take_over: Seconds | None, awaited: bool) -> None:
     database, call = database_of(db, awaited)
     setting = take_over_statements(database.dialect, take_over)
@@ -89,7 +70,7 @@ async def _install(db: Any, take_over: Seconds | None, awaited: bool) -> None:
         check_version((await call(database.query_catalog, MYSQL_TOO_OLD))[0])
     existing = (await call(database.query_catalog, MYSQL_EXISTING))[0] if is_mysql else ""
     try:
-        with _keeping_older(existing):
+        with installing():
             for statement in statements(database.dialect, existing):
                 await call(database.execute_alone, statement)
         for statement in setting:
@@ -100,21 +81,27 @@ async def _install(db: Any, take_over: Seconds | None, awaited: bool) -> None:
         if is_mysql:  # without autocommit, the check has begun a transaction
             await call(database.execute_alone, "ROLLBACK")
         raise TransactionError(repair) from error
-    known_routines.forget_all()
 
 
 async def _prune(db: Any, awaited: bool) -> None:
     database, call = database_of(db, awaited)
     if not await call(database.is_idle, True):
         refuse_open("In Django, stay outside of atomic() and ATOMIC_REQUESTS")
-    if database.dialect != "sqlite":
+    if database.dialect == "sqlite":
+        return
+    try:
         await call(database.execute_alone, "CALL holdfast_prune()")
+    except Exception as error:
+        raise_if_schema_error(error)
+        raise
 
 
 def install_guards(db: Any, *, take_over: Seconds | None = None) -> None:
     """Create or upgrade the tables and routines that `transaction()`, `join()` and `once_in()` need.
 
-    It is safe at each start. It raises TransactionError if the schema needs a repair, as when its tables were dropped.
+    It is safe at each start, and if the schema is current, it needs no right to create anything. It raises
+    TransactionError if the schema is not current and this connection may not change it, or if the schema needs a
+    repair, as when its tables were dropped.
 
     `db` is a blocking connection or session, as for `Lock.transaction()`. If it has an open transaction, the call
     raises TransactionError.

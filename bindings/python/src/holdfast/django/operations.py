@@ -11,7 +11,7 @@ from django.db import router
 from django.db.migrations.operations.base import Operation
 
 from .._guards import rules, schema
-from .._guards.transactions import known_routines
+from .._guards.refusals import installing
 
 # A key among a model's options in the migrations' state. Django passes over those that begin with an underscore.
 _RULE = "_holdfast_rule"
@@ -92,6 +92,6 @@ def _install_guards(connection: Any) -> None:
             schema.check_version(*cursor.fetchone())
             cursor.execute(schema.MYSQL_EXISTING)
             (existing,) = cursor.fetchone()
-        for statement in schema.statements(connection.vendor, existing):
-            cursor.execute(statement)
-    known_routines.forget_all()
+        with installing():
+            for statement in schema.statements(connection.vendor, existing):
+                cursor.execute(statement)

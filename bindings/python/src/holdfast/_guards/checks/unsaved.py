@@ -32,7 +32,7 @@ def watch(key: int) -> Callable[[], Any]:
 def refreshing(instance: Any, locked_at: int, refuses: bool) -> Iterator[None]:
     """Surround a refresh. The changes may be wanted, or be left from a failed attempt, so the program must choose.
 
-    A join only warns, because programs rely on it to drop the changes of a failed attempt.
+    A join only warns, because a program may use it to drop the changes of a failed attempt.
     """
     instance = getattr(getattr(instance, "save", None), "__self__", instance)  # request.user is only a lazy proxy
     changes = _changes(instance, locked_at)

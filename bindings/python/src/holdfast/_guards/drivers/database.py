@@ -77,7 +77,6 @@ class Database(ABC):
     dialect: str
     identity: int  # of the connection or session
     placeholder: str | None = "%s"  # None keeps the numbers of PostgreSQL
-    origin: object  # stands for the database and the account in a cache
     pool: object = None  # connections with the same pool lead to the same database
     server: object = None  # of a framework: equal for the adapters that have the same second_connection()
     is_async = False  # of a framework: whether its driver is

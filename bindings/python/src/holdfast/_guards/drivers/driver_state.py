@@ -30,7 +30,7 @@ class DriverState(ABC):
     permission: Permission | None = None  # on MySQL: of the locks that a bare driver has taken in the watched block
 
     def __init__(self, connection: Any) -> None:
-        self.connection = self.origin = connection
+        self.connection = connection
         self.identity = id(connection)
 
     def admit(self, sql: object) -> None:

@@ -46,10 +46,6 @@ class PostgreSQLState(DriverState):
     def _is_broken(self) -> bool:
         """Return whether the connection has ended, but not by the program's close()."""
 
-    def _has_standard_strings(self) -> bool:
-        """Return whether standard_conforming_strings is on. Without it, an older schema's routines fail in a script."""
-        return bool(self.connection.info.parameter_status("standard_conforming_strings") == "on")
-
 
 class _PostgreSQL(PostgreSQLState, Driver):
     def is_idle(self, may_ask: bool) -> bool:
@@ -88,8 +84,7 @@ class PsycopgState(PostgreSQLState):
         return bool(self.connection.broken)
 
     def takes_scripts(self) -> bool:
-        is_plain = self.connection.prepare_threshold != 0 and not self.connection.pgconn.pipeline_status
-        return is_plain and self._has_standard_strings()
+        return self.connection.prepare_threshold != 0 and not self.connection.pgconn.pipeline_status
 
     def begin_replay(self) -> AbstractContextManager[None]:
         return keeping_prepared(self.connection, self.can_commit)
@@ -172,7 +167,7 @@ class Psycopg2(_PostgreSQL):
                 self.connection.rollback()  # or psycopg2 would not begin the block's next transaction
 
     def takes_scripts(self) -> bool:
-        return self._has_standard_strings()
+        return True
 
     def _transaction(self) -> Around:
         with self._autocommit(False):
@@ -201,10 +196,6 @@ class Psycopg2(_PostgreSQL):
 class Asyncpg(AsyncDriver):
     dialect, placeholder = "postgresql", None
     hides_failure = True
-
-    def __init__(self, connection: Any) -> None:
-        super().__init__(connection)
-        self.origin = getattr(connection, "_con", connection)  # a pool has a new proxy for each use
 
     async def is_idle(self, may_ask: bool) -> bool:
         return not self.can_commit()

@@ -77,7 +77,7 @@ class Django(Database):
     def __init__(self, connection: Any) -> None:
         if not hasattr(connection, "atomic_blocks"):
             _refuse_old_django()
-        self._connection = self.origin = connection
+        self._connection = connection
         self.identity = id(connection)
         self.dialect = connection.vendor
         self.server = id(connection.settings_dict)  # the connections of all threads share it

@@ -191,7 +191,7 @@ class SQLAlchemyConnection(Database):
         self.identity = id(source)
         bind = self._bind()
         dialect, self.pool = bind.dialect, bind.engine.pool
-        self.origin = self.server = self.pool
+        self.server = self.pool
         self.dialect = dialect.name.replace("mariadb", "mysql")
         self.is_async = dialect.is_async
         self.hides_failure = self._is_asyncpg = dialect.driver == "asyncpg"
@@ -365,7 +365,7 @@ class SQLAlchemyConnection(Database):
         self._check_changes("lock_in()", is_first)
 
     def check_before_join(self, is_first: bool) -> None:
-        """Programs rely on a Connection's join to leave such changes alone, so this only warns."""
+        """A Connection's join leaves such changes alone, so this only warns."""
         try:
             self._check_changes("join()", is_first=True)
         except TransactionError as error:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""By default, a lock expires all objects of a session. Released programs rely on that."""
+"""By default, a lock expires all objects of a session."""
 
 from __future__ import annotations
 

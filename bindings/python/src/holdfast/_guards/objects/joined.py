@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 """Renews the objects of a session whose Connection has joined a lock.
 
-Programs rely on such a join neither to flush their objects nor to make them unreadable, so expire_all() will not do.
+Such a join must neither flush the objects nor make them unreadable, so expire_all() will not do.
 Collections stay as they are, because a reload would lose their filters.
 """
 

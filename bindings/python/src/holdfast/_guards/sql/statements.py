@@ -36,7 +36,6 @@ _YIELDS = {"mysql": "{} AND NOT @@innodb_rollback_on_timeout"}
 
 # By statement and position: the expression that a server evaluates in place of a parameter.
 _EXPRESSIONS = {
-    "once": {0: _TEXT},
     "try_once": {0: _TEXT},
     "mark": {0: _TEXT},
     "complete": {0: _TEXT, 1: _BYTES},

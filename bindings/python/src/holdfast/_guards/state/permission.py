@@ -137,7 +137,7 @@ class Permission:
         """End these entries. If this `proves`, it raises unless the transaction has kept their locks."""
         tagged = sorted((entry for entry in entries if entry.tag), key=lambda entry: not entry.is_confirmed)
         leaving = [entry.tag for entry in tagged if entry.tag]
-        send = partial(mysql_tags.leave, partial(line.call, line.execute), leaving, is_bare=line.is_bare)
+        send = partial(mysql_tags.leave, partial(line.call, line.execute), leaving)
         try:
             self.is_leaving = True
             if leaving:

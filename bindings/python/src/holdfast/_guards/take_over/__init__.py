@@ -8,7 +8,7 @@ from collections.abc import Awaitable, Callable
 
 from ..._errors import Error
 from ..drivers.database import Database, Row, first_row
-from ..refusals import is_lost_connection, is_timeout, text_of, with_wrapped
+from ..refusals import is_lost_connection, is_timeout, raise_if_schema_error, text_of, with_wrapped
 from ..sql.statements import statement, to_bytes
 
 SHORTEST_SILENCE_MS = 1000
@@ -68,6 +68,7 @@ def end_silent(database: Database, stamp: str, report: Callable[[str], None]) ->
             first_row(second.cursor(), statement("mysql", "end_silent", "%s"), (stamp,))
             ended, obstacle = first_row(second.cursor(), "SELECT @holdfast_ended, @holdfast_obstacle", ()) or (None, "")
     except Exception as error:
+        raise_if_schema_error(error)
         return f"take-over has failed on its second connection: {text_of(error)}"
     if ended:
         report(to_bytes(ended).decode())

@@ -33,6 +33,7 @@ class Finding(NamedTuple):
     obstacle: str | None = None
     is_off: bool = False
     memory: str = "0, 0"
+    failure: Exception | None = None  # of the look itself
 
 
 class Wait:
@@ -77,7 +78,8 @@ async def look_from_outside(waits: list[Wait], is_last: bool = False) -> None:
                     await execute("ROLLBACK")  # a hook of the application may have begun a transaction
                     _report(alike, await look(execute, alike[0]))
     except Exception as error:
-        _report(waits, Finding(obstacle=f"take-over has failed on its second connection: {text_of(error)}"))
+        obstacle = f"take-over has failed on its second connection: {text_of(error)}"
+        _report(waits, Finding(obstacle=obstacle, failure=error))
 
 
 async def schema_of(execute: Execute) -> str:

@@ -11,6 +11,8 @@ from datetime import datetime, timedelta, timezone
 from typing import NamedTuple
 
 from ..._options import now_ms
+from ..drivers.database import Row
+from ..refusals import raise_if_schema_error
 from ..sql.mark import Mark, Period
 from ..sql.statements import text_literal, to_bytes
 from .steps import Flow
@@ -62,10 +64,11 @@ async def covering_mark(flow: Flow, mark: Mark, labels: Labels) -> Mark:
         return mark
     dialect = flow.database.dialect
     names = Labels(*(text_literal(dialect, job + infix + label) for label in labels))
-    row = await flow.execute(
+    row = await _query(
+        flow,
         f"SELECT substr(name, length(name) - {len(labels.first) - 1}) FROM holdfast_done "
         f"WHERE name >= {names.first} AND name < {names.end} AND expires_at > {_NOW[dialect]} ORDER BY name LIMIT 1"
-        + _LOCKING.get(dialect, "")
+        + _LOCKING.get(dialect, ""),
     )
     key = job + infix + to_bytes(row[0]).decode() if row else mark.key
     return mark if key == mark.key or await _has_two_expressions(flow, names) else mark._replace(key=key)
@@ -73,8 +76,17 @@ async def covering_mark(flow: Flow, mark: Mark, labels: Labels) -> Mark:
 
 async def _has_two_expressions(flow: Flow, names: Labels) -> bool:
     """Tell whether the previous time had its own success beside that of another expression."""
-    row = await flow.execute(
+    row = await _query(
+        flow,
         f"SELECT count(CASE WHEN name = {names.previous} THEN 1 END) AS own, count(*) AS total FROM holdfast_done "
-        f"WHERE name >= {names.previous_first} AND name < {names.first}" + _LOCKING.get(flow.database.dialect, "")
+        f"WHERE name >= {names.previous_first} AND name < {names.first}" + _LOCKING.get(flow.database.dialect, ""),
     )
     return row is not None and 0 < int(row[0]) < int(row[1])
+
+
+async def _query(flow: Flow, sql: str) -> Row | None:
+    try:
+        return await flow.execute(sql)
+    except Exception as error:
+        raise_if_schema_error(error)
+        raise

@@ -4,23 +4,23 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from contextlib import AbstractContextManager, nullcontext, suppress
+from contextlib import AbstractContextManager, nullcontext
 from functools import partial
 from typing import Any, NoReturn
 
-from ..._errors import Busy, Error, SerializationFailure, TransactionError
+from ..._claims import log
+from ..._errors import Busy, Error, SerializationFailure
 from ..._options import decode_name
 from .. import take_over
 from ..drivers.driver_state import DriverState
 from ..drivers.mysql import MySQLState
 from ..drivers.mysql_watch import Watch
-from ..refusals import is_conflict, is_outdated, is_timeout, lacks_lock, raise_if_refusal, refuse_autocommit, text_of
+from ..refusals import is_conflict, is_outdated, is_timeout, raise_if_refusal, refuse_autocommit, schema_error, text_of
 from ..sql.mysql_tags import Tag
 from ..sql.statements import statement
 from ..state.ended_early import refuse_lost
 from ..state.permission import Entry, Line, Permission
 from ..take_over import second_connection, watcher
-from . import mysql_enter
 from .outcomes import count_refusal
 from .steps import Flow, digest_in
 
@@ -48,7 +48,7 @@ class Locking:
         self._flow, self._database, self._names, self._connect = flow, flow.database, names, connect
         self._is_bare = isinstance(flow.database, DriverState)
         self._digests = sorted({sha256(name).hexdigest()[:32] for name in names})
-        self._argument = mysql_enter.names_argument(",".join(self._digests))
+        self._argument = "#holdfast-digests:" + ",".join(self._digests)
 
     @property
     def name(self) -> str:
@@ -83,7 +83,7 @@ class Locking:
             await self._flow.call(self._database.refuse_if_failed)
 
     def _pending(self) -> list[Entry]:
-        """Return the entry of a lock that has failed, or that is to leave no permission."""
+        """Return the entry of a lock that has failed."""
         entry = self._entry
         return (
             [entry]
@@ -137,6 +137,7 @@ class Locking:
         except Exception as error:
             if await self._may_start_over(error):
                 return False
+            await self._raise_if_schema_error(error)
             await flow.call(self._explain, error)
         flow.meter.end_wait(self, was_contest=True)
         await flow.call(self._database.check_after_lock)  # before the confirmation, so that a second call checks too
@@ -165,11 +166,10 @@ class Locking:
         """A framework's block does not count, because its end may return the driver's connection to a pool."""
         return next((flow for flow in self._flow.enclosing() if isinstance(flow.database, DriverState)), None)
 
-    async def _announce(self, permission: Permission, tag: Tag | None) -> Entry:
+    async def _announce(self, permission: Permission, tag: Tag | None) -> None:
         self._line = await self._flow.line()
         self._permission, self._entry = permission, Entry(tag, self._digests)
         permission.entries.append(self._entry)
-        return self._entry
 
     # The statement
 
@@ -190,16 +190,13 @@ class Locking:
         flow, own = self._flow, set(self._digests)
         permits = bool(permission and ((for_block and self._watch) or not own <= permission.permitted))
         tag = Tag(self._digests, [stamp for stamp in stamps if digest_in(stamp) in own])
-        permission = permission or Permission("mysql")
-        entry = await self._announce(permission, tag)
+        if permission:
+            await self._announce(permission, tag if permits else None)
+        sql = statement("mysql", "enter", self._database.placeholder)
         self._wait = await flow.call(self._new_wait)
         with self._watching():
-            await mysql_enter.lock(self._database, flow.call, tag, permits, flow.left_ms())
-        if not permits:
-            if tag.is_written_by_client:
-                await permission.leave(self._line, [entry], proves=False)
-                entry = await self._announce(permission, None)
-            entry.tag = None
+            parameters = tag.text if permits else "-", tag.digests, tag.stamps, flow.left_ms()
+            await flow.call(self._database.attempt, sql, parameters)
 
     async def _send_to_sqlite(self, sql: str, stamps: str) -> None:
         flow, database = self._flow, self._database
@@ -223,17 +220,20 @@ class Locking:
     async def _cancel(self) -> None:
         await self.leave()
         await self._flow.call(self._database.cancel_lock)
+        self._has_begun = False
+
+    async def _raise_if_schema_error(self, error: Exception) -> None:
+        """After a timeout, it is take-over that may have missed a routine."""
+        cause = self._wait.finding.failure if self._wait and self._is_asked_for else error
+        if cause and (refusal := schema_error(cause)):
+            if self._has_begun:
+                await self._cancel()
+            raise refusal from cause
 
     def _explain(self, error: Exception) -> NoReturn:
         database, name = self._database, self.name
         if database.dialect == "mysql" and (is_conflict(error) or is_outdated(error)):
             database.note_rollback()
-        if lacks_lock(error):
-            raise TransactionError(
-                f"cannot lock {name!r}: this database lacks holdfast_lock, or this account may not use it; install "
-                "the schema again, with holdfast.install_guards(db) or by migrating the app holdfast.django, and "
-                "grant its rights"
-            ) from error
         raise_if_refusal(error, name, "lock")
         if is_conflict(error) or is_outdated(error):
             raise SerializationFailure(
@@ -282,14 +282,22 @@ class Locking:
             await self._cancel()
             await self._look_if_idle(wait)
         elif outermost := self._outermost_block():
-            outermost.at_end.append(partial(self._look_if_idle, wait))
+            outermost.at_end.append(partial(self._look_after_block, wait))
         if wait.finding.has_ended:
             flow.extend_wait(take_over.SHORTEST_SILENCE_MS)  # for the holder's rollback
         return wait.finding.has_ended
 
     async def _look_if_idle(self, wait: watcher.Wait) -> None:
-        with suppress(Exception):  # the routine refuses inside a transaction
+        try:
             wait.finding = await watcher.look(self._flow.execute, wait)
+        except Exception as error:  # the routine also refuses inside a transaction
+            wait.finding = wait.finding._replace(failure=error)
+
+    async def _look_after_block(self, wait: watcher.Wait) -> None:
+        """The block may have committed, so this must not raise."""
+        await self._look_if_idle(wait)
+        if wait.finding.failure and (refusal := schema_error(wait.finding.failure)):
+            log.warning("take-over has failed in the wait for %r: %s", self.name, refusal)
 
 
 def _permission_of_block(block: Flow, line: Line) -> Permission:

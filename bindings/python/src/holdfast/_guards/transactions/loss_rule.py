@@ -1,25 +1,21 @@
 # SPDX-License-Identifier: MIT
-"""Decides what becomes of work with a key that has seen the loss of its lock, and has ended normally."""
+"""Work with a key must not commit if it has seen the loss of its lock, even if it has ended normally."""
 
 from __future__ import annotations
 
-import os
+from typing import NoReturn
 
 from ..._errors import SerializationFailure
 from ..._options import now_ms
 from .steps import Flow
 
 
-def apply(flow: Flow, name: str, work_began_ms: int) -> None:
-    """Raise unless the work may commit."""
-    if os.environ.get("HOLDFAST_COMMIT_AFTER_LOSS", "").strip().lower() in ("1", "true", "yes", "on"):
-        return
+def refuse_commit(flow: Flow, name: str, work_began_ms: int) -> NoReturn:
     advice = "call it again"
     if _has_used_up_limit(flow, work_began_ms):
         advice = "it has used up its lease or max_hold, so give it more time"
     raise SerializationFailure(
-        f"{name!r} is rolled back, because its work has seen the loss of its lock, and may have stopped early; "
-        f"{advice}. If this program's work ends normally only when it is complete, set HOLDFAST_COMMIT_AFTER_LOSS=1"
+        f"{name!r} is rolled back, because its work has seen the loss of its lock, and may have stopped early; {advice}"
     )
 
 

@@ -1,14 +1,13 @@
 # SPDX-License-Identifier: MIT
 """The statements around a block: those that open its guards and its mark, and those that close them.
 
-A mark reads as done only after the close, which also proves that the block has not ended its transaction. On a server
-that needs holdfast_open and holdfast_close, or MySQL's holdfast_begin and holdfast_end. Where a pair is missing or not
-granted, the next older routines run instead.
+A mark reads as done only after the close, which also proves that the block has not ended its transaction.
 """
 
 from __future__ import annotations
 
 import os
+from abc import ABC, abstractmethod
 from collections.abc import Sequence
 from contextlib import suppress
 from typing import NoReturn
@@ -16,25 +15,41 @@ from typing import NoReturn
 from ..._errors import Done, Mismatch, TransactionError
 from ..._result import Outcome
 from ..drivers.database import Database, Row
-from ..refusals import is_missing_routine, is_missing_savepoint, refuse_early_end, text_of
+from ..refusals import is_missing_savepoint, refuse_early_end, text_of
 from ..sql.mark import Mark
 from ..sql.statements import to_bytes
-from . import known_routines
-from .steps import Discard, Flow, StartOver
+from .steps import Discard, Flow
 
 _OPEN_PREFIX = "#holdfast-open-"  # begins the request of a mark whose work has not finished
 _MYSQL_DEPTH_MAX = 8  # of the scopes that holdfast_open can nest there
 _SQLITE_RESTORE_REQUEST = "UPDATE holdfast_done SET request = ? WHERE name = ?"
 
 
-class Bracket:
-    """Opens and closes one block with the older routines. They cannot tell an unfinished mark from a finished one."""
+class Bracket(ABC):
+    """Opens and closes one block."""
 
     found: bytes | None = None  # the result of earlier work. If there is one, the block must be rolled back
 
     def __init__(self, flow: Flow, mark: Mark | None) -> None:
         self._flow, self._mark = flow, mark
         self._nonce = os.urandom(16).hex()
+
+    @abstractmethod
+    async def open(self, stamps: Sequence[str]) -> None: ...
+
+    @abstractmethod
+    async def close(self, stored: bytes = b"") -> None: ...
+
+    async def forget(self) -> None:
+        """Call this after the rollback to the block's savepoint, in a transaction that goes on."""
+        return
+
+
+class _PlainBracket(Bracket):
+    """It sends each guard and the mark by itself, and cannot tell an unfinished mark from a finished one.
+
+    MySQL uses it for a block that is nested too deeply for holdfast_open. The outer blocks then have the proof.
+    """
 
     async def open(self, stamps: Sequence[str]) -> None:
         await self._flow.guard(stamps)
@@ -44,11 +59,6 @@ class Bracket:
     async def close(self, stored: bytes = b"") -> None:
         if self._mark:
             await self._flow.run("complete", self._mark.key, stored)
-        elif self._flow.database.hides_failure:
-            await self._confirm()
-
-    async def forget(self) -> None:
-        """Call this after the rollback to the block's savepoint, in a transaction that goes on."""
 
     async def _write_mark(self, mark: Mark) -> bytes | None:
         if self._flow.is_bounded:
@@ -56,15 +66,8 @@ class Bracket:
         await self._flow.run("once", *mark)
         return None
 
-    async def _confirm(self) -> None:
-        """After an error, PostgreSQL answers COMMIT with a silent rollback."""
-        try:
-            await self._flow.execute("SELECT 1")
-        except Exception:
-            refuse_early_end()
 
-
-class _SQLiteBracket(Bracket):
+class _SQLiteBracket(_PlainBracket):
     """The client writes the open state itself. Its proof is a savepoint, which ends with the transaction."""
 
     async def open(self, stamps: Sequence[str]) -> None:
@@ -97,7 +100,6 @@ class _SQLiteBracket(Bracket):
 class _ServerBracket(Bracket):
     """holdfast_open and holdfast_close hold the rules."""
 
-    opening = "open"
     _is_open = False
 
     @property
@@ -105,7 +107,7 @@ class _ServerBracket(Bracket):
         return self._mark.key.encode().hex() if self._mark else "-"
 
     async def open(self, stamps: Sequence[str]) -> None:
-        row = await self._send_opening(stamps)
+        row = await self._send_opening("open", stamps)
         if self._flow.database.dialect != "mysql":
             self._take(row)
         elif self._mark:
@@ -128,11 +130,11 @@ class _ServerBracket(Bracket):
             with suppress(Exception):  # the transaction or the connection is lost, and an outer block fails anyway
                 await self._flow.run("forget")
 
-    async def _send_opening(self, stamps: Sequence[str], *more: object) -> Row | None:
+    async def _send_opening(self, routine: str, stamps: Sequence[str], *more: object) -> Row | None:
         request, keep_ms = (self._mark.request, self._mark.keep_ms) if self._mark else ("", 1)
         self._flow.note_own_joins(stamps)
         row: Row | None = await self._flow.run(
-            self.opening, self._nonce, ",".join(sorted(stamps)) or "-", self._hex_key, request or "-", keep_ms, *more
+            routine, self._nonce, ",".join(sorted(stamps)) or "-", self._hex_key, request or "-", keep_ms, *more
         )
         return row
 
@@ -161,21 +163,23 @@ class _OwnMySQLBracket(_ServerBracket):
     """From holdfast_begin to holdfast_end, the connection may write to protected tables.
 
     A block that does not reach the close leaves that permission to its driver, which revokes it before the rollback.
-    """
 
-    opening = "begin"
+    holdfast_begin_v2 can also end the transaction of a silent holder. It rolls its own back for that, and the call then
+    starts over. So it does not suit a block inside the transaction of a test.
+    """
 
     async def open(self, stamps: Sequence[str]) -> None:
         driver = self._flow.database.block_driver
         raises = driver.identity == self._flow.database.identity  # a framework's error hooks would report each repeat
         must_ask = self._mark is not None and not raises
+        routine = "begin_v2" if stamps and not self._flow.is_enclosed else "begin"
         driver.has_permission = True  # the reply may be lost
         try:
-            await self._send_opening(stamps, raises)
+            await self._send_opening(routine, stamps, raises)
         except Done:
             must_ask = True
         except Exception as error:
-            driver.has_permission = not is_missing_routine(error)
+            self._flow.report_take_over(text_of(error))
             raise
         self._drop_tags()
         if must_ask:
@@ -194,48 +198,18 @@ class _OwnMySQLBracket(_ServerBracket):
             joins.permission.drop_tags()
 
 
-class _TakeOverBracket(_OwnMySQLBracket):
-    """Its opening can end the transaction of a silent holder. It rolls its own back for that, and must start over."""
-
-    opening = "begin_v2"
-
-    async def open(self, stamps: Sequence[str]) -> None:
-        try:
-            await super().open(stamps)
-        except Exception as error:
-            self._flow.report_take_over(text_of(error))
-            raise
-
-
-def _server_brackets(database: Database, is_own: bool, may_take_over: bool) -> list[type[_ServerBracket]]:
-    """Return those that suit the block, the best one first."""
+def _kind_of_bracket(database: Database, is_own: bool) -> type[Bracket]:
     if database.dialect != "mysql":
-        return [_ServerBracket] if database.dialect == "postgresql" else []
+        return _SQLiteBracket if database.dialect == "sqlite" else _ServerBracket
     depth = database.block_driver.depth
     if is_own and depth == 1:
-        older = [_OwnMySQLBracket, _ServerBracket]
-        return [_TakeOverBracket, *older] if may_take_over else older
-    return [_ServerBracket] if depth <= _MYSQL_DEPTH_MAX else []
+        return _OwnMySQLBracket
+    return _ServerBracket if depth <= _MYSQL_DEPTH_MAX else _PlainBracket
 
 
 async def open_bracket(flow: Flow, stamps: Sequence[str], mark: Mark | None, is_own: bool) -> Bracket:
     """Guard the stamps and write the mark. `is_own` says that the block joins no transaction of the application."""
-    dialect = flow.database.dialect
-    for kind in _server_brackets(flow.database, is_own, may_take_over=bool(stamps) and not flow.is_enclosed):
-        if flow.has_started_over or not await known_routines.may_have_routines(flow.database, flow.call, kind.opening):
-            continue
-        try:
-            return await _opened(kind(flow, mark), stamps)
-        except Exception as error:
-            if not is_missing_routine(error):
-                raise
-            known_routines.note(flow.database, kind.opening, has_routines=False)
-            if dialect == "postgresql":  # the error has aborted the transaction or savepoint
-                raise StartOver from error
-    return await _opened(_SQLiteBracket(flow, mark) if dialect == "sqlite" else Bracket(flow, mark), stamps)
-
-
-async def _opened(bracket: Bracket, stamps: Sequence[str]) -> Bracket:
+    bracket = _kind_of_bracket(flow.database, is_own)(flow, mark)
     await bracket.open(stamps)
     return bracket
 

@@ -172,7 +172,7 @@ class _OfJob(_Scope[Job]):
             flow.outcome = "repeated"
             return
         if self._sightings() > self._sightings_before:
-            loss_rule.apply(flow, job.name, self._began_ms)
+            loss_rule.refuse_commit(flow, job.name, self._began_ms)
         await self._close_bracket(for_database(job._seal()))
         if flow.database.pool:
             await flow.call(flow.database.commit_last, job.name)
@@ -294,7 +294,7 @@ class OnceInDatabase(_OfJob[Job]):
         await super()._open_mark(stamps)
 
     async def _finds_transaction(self) -> bool:
-        """Programs that do not pass `within` end the savepoint of an enclosed session themselves."""
+        """Without the strict checks, the program ends the savepoint of an enclosed session itself."""
         flow = self._flow
         return (flow.is_enclosed and not flow.is_strict) or await flow.call(flow.database.in_transaction)
 

@@ -26,13 +26,12 @@ from ..refusals import (
     is_aborted,
     is_conflict,
     is_from_hook,
-    is_from_protected_table,
-    is_missing_routine,
     is_outdated,
     is_read_only,
     is_timeout,
     raise_if_early_commit,
     raise_if_refusal,
+    raise_if_schema_error,
     refuse_early_end,
     wraps_conflict,
 )
@@ -40,7 +39,6 @@ from ..sql.mysql_tags import Tag
 from ..sql.statements import parameters_of, statement
 from ..state.joins import Held, Joins
 from ..state.permission import Entry, Line
-from . import known_routines, mysql_enter
 from .waits import DEFAULT_WAIT_MS, Waits
 
 _TRIES = 10
@@ -71,10 +69,6 @@ class Discard(Exception):
     """Rolls a transaction back."""
 
 
-class StartOver(Exception):
-    """Rolls an opening back, to repeat it with the older routines."""
-
-
 def digest_in(stamp: str) -> str:
     return stamp[4:36]
 
@@ -92,7 +86,6 @@ class Flow:
     _waits_for_itself = False
     _obstacle: str | None = None  # why a join on MySQL could not take over
     snapshot: Any = None  # with expire=False: the values that the objects had before a call with its own transaction
-    has_started_over = False
     stamps: Sequence[str] = ()  # those that the block has guarded
     has_begun_block = False
     may_have_committed = False  # although the commit has raised
@@ -125,9 +118,9 @@ class Flow:
         self.at_end: list[Callable[[], Awaitable[None]]] = []  # these follow the block's commit or rollback
         self.is_enclosed = self.database.is_enclosed()
         self.is_retrying = retrying  # whether `retries` is given, even as 0
-        self.is_strict = retrying or total_ms is not None  # these select the refusals that older programs do not expect
+        self.is_strict = retrying or total_ms is not None  # whether the strict checks are on
         self._send = self.database.send
-        # The first schema's routines would refuse a test's earlier reads, or roll back its whole transaction.
+        # The routines without a limit would refuse a test's earlier reads, or roll back its whole transaction.
         self._wait_ms = DEFAULT_WAIT_MS if guard_ms is None and self.is_enclosed else guard_ms
         self._total = None if total_ms is None else Deadline(total_ms)
 
@@ -258,19 +251,21 @@ class Flow:
         return line._replace(call=self.call)
 
     async def _permit(self, stamps: Sequence[str]) -> None:
-        """Let a join write to MySQL's protected tables."""
+        """Let a join write to MySQL's protected tables, and give it a proof. Its guards have locked the rows."""
         permission = await self.call(self.database.open_permission, self.awaited)
         if permission.permitted.issuperset(stamps):
             return
         tag = Tag(sorted(map(digest_in, stamps)), stamps)
         permission.entries.append(entry := Entry(tag, stamps))
+        sql = statement("mysql", "enter", "'{}'").format(tag.text, tag.digests, tag.stamps, 0)
         try:
-            await mysql_enter.permit(self.database, self.call, tag)
+            await self.execute_quietly(sql)
         except Exception as error:
             await permission.abandon(await self.line(), [entry])
             if is_conflict(error):
                 await self.call(self.database.note_rollback)
             self._raise_if_conflict(error)
+            raise_if_schema_error(error)
             raise
         permission.confirm(entry, ())
 
@@ -285,19 +280,13 @@ class Flow:
 
     async def _join_each(self, stamps: Sequence[str]) -> None:
         database = self.database
-        if database.dialect != "mysql" or not await known_routines.may_have_routines(database, self.call, "join_v2"):
+        if database.dialect != "mysql":
             with (await self.call(database.driver)).hearing(self.report_take_over):
                 return await self.guard(stamps)
         self.note_own_joins(stamps)
-        try:
-            for stamp in sorted(stamps):
-                while not await self._try_join_on_mysql(stamp):
-                    pass
-        except Exception as error:
-            if not is_missing_routine(error):
-                raise
-            known_routines.note(database, "join_v2", has_routines=False)
-            await self.guard(stamps)
+        for stamp in sorted(stamps):
+            while not await self._try_join_on_mysql(stamp):
+                pass
 
     async def _try_join_on_mysql(self, stamp: str) -> bool:
         """While take-over is on, the routine yields after each second. Return False if the wait should go on."""
@@ -335,13 +324,7 @@ class Flow:
         await self._enter(self.database.transaction, reading, ())
 
     async def _enter(self, begin: Callable[[], Any], opening: Opening, arguments: Row) -> None:
-        try:
-            return await self._enter_once(begin(), opening, arguments)
-        except StartOver:
-            self.has_started_over = True
-        await self._enter_once(begin(), opening, arguments)
-
-    async def _enter_once(self, manager: Any, opening: Opening, arguments: Row) -> None:
+        manager = begin()
         if self.awaited:
             manager = for_async_with(manager)
             await manager.__aenter__()
@@ -375,8 +358,6 @@ class Flow:
         """Raise this package's exception for an error of the block or of its commit, if it has one."""
         if isinstance(error, Error):
             return
-        if is_from_protected_table(error):  # so the schema has been upgraded
-            known_routines.forget_all()
         raise_if_early_commit(error)
         if self.is_retrying and not self.may_have_committed and wraps_conflict(error):
             raise self._conflict() from error
@@ -430,7 +411,7 @@ class Flow:
             await self.call(self.database.note_rollback)
 
     def _raise_if_conflict(self, error: BaseException) -> None:
-        """Programs that pass neither `within` nor `retries` catch the driver's exception."""
+        """Without `within` and `retries`, the driver's exception propagates."""
         if self.is_strict and is_conflict(error):
             raise self._conflict() from error
 

@@ -9,7 +9,7 @@ from ..._options import FOREVER, Seconds, timeout_ms, to_ms
 
 DEFAULT_WAIT_MS = 10_000
 
-# For the guard, and in all. Without the first, only the first schema's routines run, under the server's timeouts.
+# For the guard, and in all. Without the first, only the server's own timeouts apply.
 Waits = tuple[Optional[int], Optional[int]]
 
 
