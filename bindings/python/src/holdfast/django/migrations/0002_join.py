@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Adds the routines of join(), once_in() and timeout=. Programs of the older version keep working."""
+"""Adds the routines of join(), once_in() and timeout=."""
 
 from typing import Any
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Adds the routines that open and close a transaction's guard and mark. Programs of older versions keep working."""
+"""Adds the routines that open and close a transaction's guard and mark."""
 
 from typing import Any
 

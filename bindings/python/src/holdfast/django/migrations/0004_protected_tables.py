@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Adds the routines of protected tables. Programs of older versions keep working."""
+"""Adds the routines of protected tables."""
 
 from typing import Any
 

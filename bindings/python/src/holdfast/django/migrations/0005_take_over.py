@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Adds the routines of take-over. Programs of older versions keep working."""
+"""Adds the routines of take-over."""
 
 from typing import Any
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Lets a rule notice a lost column, and check the lock of an insert. Programs of older versions keep working."""
+"""Lets a rule notice a lost column, and check the lock of an insert."""
 
 from typing import Any
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Lets take-over spare a slow reader, and a new rule wait in turns. Programs of older versions keep working."""
+"""Lets take-over spare a slow reader, and a new rule wait in turns."""
 
 from typing import Any
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Adds the routine for lock_in(). Programs of older versions keep working."""
+"""Adds the routine for lock_in()."""
 
 from typing import Any
 

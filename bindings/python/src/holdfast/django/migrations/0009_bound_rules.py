@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Lets a rule on PostgreSQL be bound to its schema. Programs of older versions keep working."""
+"""Lets a rule on PostgreSQL be bound to its schema."""
 
 from typing import Any
 

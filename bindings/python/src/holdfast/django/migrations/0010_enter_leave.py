@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Adds holdfast_enter and holdfast_leave on MySQL. Programs of older versions keep working."""
+"""Adds holdfast_enter and holdfast_leave on MySQL."""
 
 from typing import Any
 
