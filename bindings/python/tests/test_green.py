@@ -13,8 +13,10 @@ import trio
 import holdfast
 from support import is_free, variants
 
+# Its limit begins after the imports, which take most of the time on a busy machine, above all without bytecode.
 SCRIPT = """
-import sys, holdfast
+import faulthandler, sys, holdfast
+faulthandler.dump_traceback_later(40, exit=True)
 store, inside, losses = holdfast.Store(sys.argv[1], server_timeout=10), [], []
 def join(job):
     return job.get() if hasattr(job, "get") else job.wait()
@@ -74,7 +76,7 @@ except holdfast.Closed:
 @pytest.mark.parametrize("kind", variants("redis", "sqlite"))
 def test_greenlets(start, kind, redis_url):
     url = redis_url if kind == "redis" else "sqlite:locks.db"
-    assert subprocess.check_output([sys.executable, "-c", start + SCRIPT, url], text=True, timeout=40) == "ran\n"
+    assert subprocess.check_output([sys.executable, "-c", start + SCRIPT, url], text=True, timeout=140) == "ran\n"
 
 
 def test_trio_raises_where_it_would_hang(local, name):
