@@ -41,3 +41,18 @@ for (const target of targets) {
     assert.deepEqual(await query({ ...target, url }, silence), [[30]]);
   });
 }
+
+for (const target of targets.filter(({ isMysql }) => !isMysql)) {
+  test(`only the owner can upgrade the schema at ${target.url}`, async (t) => {
+    const name = `bank${newName().replaceAll('-', '')}`;
+    for (const sql of [`CREATE DATABASE ${name}`, `CREATE USER ${name}`]) await query(target, sql);
+    const url = new URL(name, target.url).href;
+    const owner = new Pool({ connectionString: url });
+    const user = new Pool({ connectionString: Object.assign(new URL(url), { username: name }).href });
+    t.after(() => Promise.all([owner.end(), user.end()]));
+    await installGuards(owner);
+    await installGuards(user);
+    await owner.query('DROP FUNCTION holdfast_open');
+    await refused(installGuards(user), 'HF_ETRANSACTION', /owner must install.*--guards postgresql/);
+  });
+}
