@@ -101,24 +101,6 @@ class JdbcTransactionsTest extends Bank {
     }
 
     @Test
-    void anOlderSchemaServesUntilItsUpgrade() throws Exception {
-        assumeFalse(SERVER.isPostgresql());
-        Callable<Boolean> hasPermission = () -> transactions.run(id, transaction -> {
-            var jdbc = new JdbcTemplate(new SingleConnectionDataSource(transaction.connection(), true));
-            return jdbc.queryForObject("SELECT @holdfast_passed IS NOT NULL", Boolean.class);
-        });
-        outside("DROP PROCEDURE holdfast_begin_v2");
-        outside("DROP PROCEDURE holdfast_begin");
-        try {
-            assertFalse(hasPermission.call());
-            assertFalse(hasPermission.call());
-        } finally {
-            transactions.installGuards();
-        }
-        assertTrue(hasPermission.call());
-    }
-
-    @Test
     void aPeriodHasItsLabelAndSurvivesARetry() throws Exception {
         AtomicInteger runs = new AtomicInteger();
         Option[] options = {Option.every("360d"), Option.retries(1)};
@@ -185,21 +167,6 @@ class JdbcTransactionsTest extends Bank {
             transaction.lost().get(2, TimeUnit.MINUTES);
             return pay(transaction);
         }, Option.maxHold(Duration.ofSeconds(1)), Option.retries(2));
-    }
-
-    /** Only a new process can have another environment. */
-    public static void main(String[] arguments) throws Exception {
-        JdbcTransactionsTest test = new JdbcTransactionsTest();
-        test.outlastLimit(new AtomicInteger());
-        System.exit(balance(test.id) == 1 ? 0 : 1);
-    }
-
-    @Test
-    void theOlderRuleCommitsAfterALoss() throws Exception {
-        var child = new ProcessBuilder("java", "-Durl=" + System.getProperty("url"),
-                "-cp", System.getProperty("java.class.path"), getClass().getName());
-        child.environment().put("HOLDFAST_COMMIT_AFTER_LOSS", "1");
-        assertEquals(0, child.inheritIO().start().waitFor());
     }
 
     @Test

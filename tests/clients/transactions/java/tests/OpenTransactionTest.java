@@ -18,7 +18,6 @@ import holdfast.SpringLockIn;
 import holdfast.SpringTransactions;
 import java.io.IOException;
 import java.sql.Connection;
-import java.sql.PreparedStatement;
 import java.sql.SQLException;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -150,21 +149,6 @@ class OpenTransactionTest extends Bank {
             connection.commit();
         }
         assertEquals(0, balance(id));
-    }
-
-    @Test
-    void onceInFindsTheMarkOfAnOlderClientOnAnOddConnection() throws Exception {
-        assumeFalse(SERVER.isPostgresql());
-        String key = id + "-Köln";
-        try (HikariDataSource odd = Pools.hikari(server("latin1")); Connection connection = begin(odd)) {
-            for (String call : new String[] {"holdfast_try_once(?, '', 60000, 0)", "holdfast_complete(?, 'older')"}) {
-                try (PreparedStatement statement = connection.prepareStatement("CALL " + call)) {
-                    statement.setString(1, key);
-                    statement.execute();
-                }
-            }
-            assertEquals("older", Jdbc.onceIn(connection, key, () -> "again"));
-        }
     }
 
     @Test

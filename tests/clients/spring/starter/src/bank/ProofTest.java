@@ -23,9 +23,7 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.Named;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.api.Test;
 import org.springframework.context.ApplicationContext;
 import org.springframework.dao.DataAccessException;
 import org.springframework.jdbc.core.JdbcTemplate;
@@ -43,28 +41,15 @@ class ProofTest {
         void play(Cashier cashier, Join join) throws Exception;
     }
 
-    private static final List<Named<DataSource>> DATABASES = new ArrayList<>();
+    private static DataSource database;
 
     @BeforeAll
-    static void createDatabases() {
-        DATABASES.add(Named.of("the current schema", installed()));
-        if (Support.isPostgresql()) return;
-        DataSource older = installed();
-        new JdbcTemplate(older).execute("DROP PROCEDURE holdfast_enter");
-        DATABASES.add(Named.of("the schema of 0.8", older));
-    }
-
-    static List<Named<DataSource>> databases() {
-        return DATABASES;
-    }
-
-    private static DataSource installed() {
-        DataSource database = Support.newTenant();
+    static void createDatabase() {
+        database = Support.newTenant();
         new JdbcTransactions(database).installGuards();
-        return database;
     }
 
-    private static List<Join> joinsOf(ApplicationContext context, DataSource database) {
+    private static List<Join> joinsOf(ApplicationContext context) {
         Store store = context.getBean(Store.class);
         String name = newName();
         return List.of(
@@ -83,10 +68,10 @@ class ProofTest {
     }
 
     /** Plays the scene with each join, and checks how many deposits it commits. */
-    private static void check(DataSource database, int deposits, Scene scene) {
+    private static void check(int deposits, Scene scene) {
         var application = Support.applicationOn(database).withPropertyValues("holdfast.strict=true");
         application.withBean(Cashier.class).run(context -> {
-            for (Join join : joinsOf(context, database)) {
+            for (Join join : joinsOf(context)) {
                 int before = balanceIn(database);
                 scene.play(context.getBean(Cashier.class), join);
                 assertEquals(before + deposits, balanceIn(database));
@@ -95,7 +80,7 @@ class ProofTest {
     }
 
     /** On MySQL, it leaves the connection as a deadlock does, and goes on. */
-    private static String depositAndHideAFailure(DataSource database) {
+    private static String depositAndHideAFailure() {
         JdbcTemplate jdbc = new JdbcTemplate(database);
         depositIn(database);
         if (!Support.isPostgresql()) jdbc.execute("ROLLBACK");
@@ -103,38 +88,35 @@ class ProofTest {
         return Support.isPostgresql() ? "paid" : depositIn(database);
     }
 
-    @ParameterizedTest
-    @MethodSource("databases")
-    void aHiddenFailureIsNoSuccess(DataSource database) {
+    @Test
+    void aHiddenFailureIsNoSuccess() {
         assumeTrue(Support.isPostgresql() || SpringSavepoints.ARE_REPORTED);
-        check(database, 0, (cashier, join) -> {
+        check(0, (cashier, join) -> {
             List<String> heard = new ArrayList<>();
             assertCode("HF_ETRANSACTION", () -> cashier.request(() -> {
                 Habits.afterCommit(() -> heard.add("committed"));
-                return join.run(() -> depositAndHideAFailure(database));
+                return join.run(ProofTest::depositAndHideAFailure);
             }));
             assertThat(heard).isEmpty();
         });
     }
 
-    @ParameterizedTest
-    @MethodSource("databases")
-    void aLockInACallbackBeforeTheCommitIsProvedToo(DataSource database) {
+    @Test
+    void aLockInACallbackBeforeTheCommitIsProvedToo() {
         assumeTrue(Support.isPostgresql() || SpringSavepoints.ARE_REPORTED);
-        check(database, 0, (cashier, join) -> assertCode("HF_ETRANSACTION", () -> cashier.request(() -> {
+        check(0, (cashier, join) -> assertCode("HF_ETRANSACTION", () -> cashier.request(() -> {
             registerSynchronization(new TransactionSynchronization() {
                 @Override
                 public void beforeCommit(boolean readOnly) {
-                    assertDoesNotThrow(() -> join.run(() -> depositAndHideAFailure(database)));
+                    assertDoesNotThrow(() -> join.run(ProofTest::depositAndHideAFailure));
                 }
             });
             return null;
         })));
     }
 
-    @ParameterizedTest
-    @MethodSource("databases")
-    void aCallThatHasBegunTheTransactionRefusesACommitInsideItsWork(DataSource database) {
+    @Test
+    void aCallThatHasBegunTheTransactionRefusesACommitInsideItsWork() {
         assumeFalse(Support.isPostgresql());
         Support.applicationOn(database).withBean(Cashier.class).run(context -> {
             int before = balanceIn(database);
@@ -146,10 +128,9 @@ class ProofTest {
         });
     }
 
-    @ParameterizedTest
-    @MethodSource("databases")
-    void aNestedTransactionMayCommitOrRollBackItsLock(DataSource database) {
-        check(database, 3, (cashier, join) -> {
+    @Test
+    void aNestedTransactionMayCommitOrRollBackItsLock() {
+        check(3, (cashier, join) -> {
             cashier.request(() -> cashier.nested(() -> join.run(() -> depositIn(database))));
             cashier.request(() -> {
                 depositIn(database);
@@ -161,10 +142,9 @@ class ProofTest {
         });
     }
 
-    @ParameterizedTest
-    @MethodSource("databases")
-    void theWorkMayCommitOrRollBackAsItsLastStep(DataSource database) {
-        check(database, 1, (cashier, join) -> {
+    @Test
+    void theWorkMayCommitOrRollBackAsItsLastStep() {
+        check(1, (cashier, join) -> {
             for (String end : List.of("COMMIT", "ROLLBACK")) {
                 cashier.request(() -> join.run(() -> {
                     depositIn(database);

@@ -411,7 +411,7 @@ class StorelessTest {
         Support.applicationOn(Support.newDatabase()).withUserConfiguration(Cashier.class).run(context -> {
             Cashier cashier = context.getBean(Cashier.class);
             assertThat(assertCode("HF_ETRANSACTION", () -> cashier.locked(WALLET, () -> "ran")))
-                    .hasMessageContaining("install the schema again");
+                    .hasMessageContainingAll("holdfast.guards.install=true", "holdfast schema --guards");
         });
     }
 }

@@ -203,7 +203,6 @@ final class Attempt<X extends Transaction, T> {
         } catch (Throwable error) {
             if (rows != null) rows.permission.revoke(error);
             transaction.rollBack(error);
-            if (SqlErrors.isRefusal(error, "LK012")) Routine.forgetMissing(); // a protected table shows an upgrade
             if (isCommitted()) throw error;
             if (error instanceof Exception) locks.requireNoPendingRetry();
             reportConflict(error);

@@ -34,7 +34,7 @@ package holdfast;
  *   <li>{@code HF_ECONFLICT}: The name is in use as another kind of lock, or as a semaphore with another limit.
  *   <li>{@code HF_NOT_OWNER}: The work of {@link Store#once} has closed its own grant.
  *   <li>{@code HF_ETRANSACTION}: A call was made inside another transaction, the work has ended its transaction, or the
- *       database lacks Holdfast's schema. See {@link Transactions}.
+ *       database lacks or denies a part of Holdfast's schema. See {@link Transactions}.
  * </ul>
  *
  * <p><b>The store or the agent has failed.</b> A call that was to acquire a lock has acquired nothing.

@@ -83,7 +83,7 @@ public final class Jdbc {
      * @throws HoldfastException.Busy if the wait ends first. The transaction can go on
      * @throws HoldfastException.Retry after a deadlock, or if the transaction's snapshot hides an earlier holder's
      *     commit, which cannot happen at READ COMMITTED. Roll back, and repeat the transaction
-     * @throws HoldfastException with {@code HF_ETRANSACTION} outside a transaction, or if the schema is too old; and
+     * @throws HoldfastException with {@code HF_ETRANSACTION} outside a transaction, or without the schema; and
      *     with {@code HF_WOULD_DEADLOCK} if a transaction that Spring has suspended on this thread holds a name
      */
     public static void lockIn(Connection connection, Collection<String> names, Option... options) {
@@ -151,14 +151,10 @@ public final class Jdbc {
         }
     }
 
-    /** Only the newer routine lets a later holder end this transaction. A stamp needs no escaping. */
+    /** A stamp needs no escaping. */
     private static void guardOnMysql(Database database, String stamp, TakeOver takeOver) {
-        String arguments = "'" + stamp + "', " + Database.WAIT;
-        Routine join = new Routine("holdfast_join_v2", null, database.connection);
         try {
-            join.callOr(
-                    () -> database.send("CALL holdfast_join_v2(" + arguments + ", false)"),
-                    () -> database.send("CALL holdfast_join(" + arguments + ")"));
+            database.send("CALL holdfast_join_v2('" + stamp + "', " + Database.WAIT + ", false)");
         } catch (HoldfastException.Busy e) {
             Framework.Managed managed =
                     TakeOver.isAskedFor(e) ? Framework.CURRENT.transactionOf(database.connection) : null;

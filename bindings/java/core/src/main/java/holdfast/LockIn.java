@@ -111,8 +111,8 @@ final class LockIn {
     }
 
     private <T, E extends Exception> T permitDuring(Database database, Jdbc.LockedWork<T, E> work) throws E {
-        Permission permission = new Permission(database, null);
-        join(database, pool, () -> permission.lock(digests, List.of(), left(), work != null, TransactionOwner.CALLER));
+        Permission permission = new Permission(database);
+        join(database, pool, () -> permission.lock(digests, List.of(), left(), work != null));
         boolean wasInWork = isInWork();
         try {
             Framework.CURRENT.forgetReads(refresh);
@@ -170,12 +170,6 @@ final class LockIn {
     }
 
     private HoldfastException explain(HoldfastException error, boolean hasPool) {
-        if (SqlErrors.isMissingRoutine(error)) {
-            String text = "this database lacks holdfast_lock, or this account may not call it; install the schema "
-                    + "again, as with installGuards() or holdfast.guards.install=true, and grant that routine: ";
-            return HoldfastException.of(
-                    "HF_ETRANSACTION", text + SqlErrors.firstLine(error.getCause()), error.getCause());
-        }
         if (error instanceof HoldfastException.Retry retry) return Jdbc.explainSnapshot(retry, "; use READ COMMITTED");
         if (!(error instanceof HoldfastException.Busy)) return error;
         String detail = ": " + SqlErrors.firstLine(error.getCause());

@@ -33,7 +33,7 @@ final class LockedRows {
     LockedRows(Connection connection, DataSource dataSource) {
         database = Database.single(connection);
         this.dataSource = dataSource;
-        permission = new Permission(database, dataSource);
+        permission = new Permission(database);
         OPEN.get().add(this);
     }
 
@@ -79,7 +79,7 @@ final class LockedRows {
         List<String> stamps = entries.stream()
                 .filter(entry -> isStamp(entry) && digests.contains(digestOf(entry)))
                 .toList();
-        permission.lock(digests, stamps, wait, permits && !entries.containsAll(digests), owner);
+        permission.lock(digests, stamps, wait, permits && !entries.containsAll(digests));
     }
 
     /** Notes rows that a routine has locked. Returns whether any of them is new. */
@@ -95,7 +95,7 @@ final class LockedRows {
                     .distinct()
                     .sorted()
                     .toList();
-            permission.addGuard(digests, stamps, owner);
+            permission.addGuard(digests, stamps);
         }
         add(stamps);
     }

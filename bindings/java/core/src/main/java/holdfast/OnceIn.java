@@ -4,10 +4,12 @@ package holdfast;
 import java.util.HexFormat;
 import java.util.List;
 
-/** One call of {@link Jdbc#onceIn}. Where it cannot open a {@link Scope}, it uses the older routines. */
+/**
+ * One call of {@link Jdbc#onceIn}. It opens a {@link Scope}. MySQL's scopes cannot serve for a key with a NUL, a deep
+ * nesting or a very large result, so those go through holdfast_try_once and holdfast_complete.
+ */
 final class OnceIn {
-    private static final String MYSQL_KEY = "CONVERT(UNHEX(?) USING utf8mb4)";
-    private static final String POSTGRESQL_KEY = "convert_from(decode(?, 'hex'), 'UTF8')";
+    private static final String KEY = "CONVERT(UNHEX(?) USING utf8mb4)";
 
     /** MySQL nests eight scopes, of which a call of {@link Transactions} may have one. */
     private static final int MYSQL_DEPTH_MAX = 7;
@@ -27,7 +29,7 @@ final class OnceIn {
 
     private boolean hasBegun;
     private List<Object> unsentBefore;
-    /** Null with the older routines. */
+    /** Null if holdfast_try_once has written the mark. */
     private Scope scope;
 
     OnceIn(Database database, Mark mark, long wait) {
@@ -55,36 +57,34 @@ final class OnceIn {
     }
 
     private byte[] findOrOpen(Savepoint savepoint) {
-        byte[] done = findOlderMark(savepoint);
+        byte[] done = findGarbledMark(savepoint);
         if (done != null) return done;
-        return new TakeOver(Tally.PROCESS, List.of(mark.key())).watchAndGet(database, () -> open(savepoint));
+        return new TakeOver(Tally.PROCESS, List.of(mark.key())).watchAndGet(database, this::open);
     }
 
     /** Returns the stored result if the work is done, or else writes the mark and returns null. */
-    private byte[] open(Savepoint savepoint) {
-        Routine open = new Routine("holdfast_open", null, database.connection);
-        if (!fitsScope() || open.wasMissing()) return tryOnce(mark.hexKey());
+    private byte[] open() {
+        if (!fitsScope()) return tryOnce(mark.hexKey());
         Scope opening = new Scope(database, mark);
         try {
             byte[] done = opening.open(List.of(), wait);
             scope = opening;
             return done;
         } catch (HoldfastException e) {
-            if (opening.hasOverflowed(e)) return tryOnce(mark.hexKey());
-            if (!SqlErrors.isMissingRoutine(e)) throw e;
+            if (!opening.hasOverflowed(e)) throw e;
+            return tryOnce(mark.hexKey());
         }
-        if (!database.isMysql) savepoint.rollBack();
-        byte[] done = tryOnce(mark.hexKey());
-        open.noteMissing();
-        return done;
     }
 
-    /** A scope stores a key with a NUL under its digest, where the onceIn of an older client would not find it. */
+    /**
+     * A scope would store a key with a NUL under its digest. The onceIn of 0.9.0, which may share the database, looks
+     * only under the key itself, and would run the work again.
+     */
     private boolean fitsScope() {
         return !database.isMysql || (DEPTH.get() < MYSQL_DEPTH_MAX && mark.key().indexOf(0) < 0);
     }
 
-    /** Like {@link #open}, with the older routine. It cannot tell unfinished work from work without a result. */
+    /** Like {@link #open}, without a scope. It cannot tell unfinished work from work without a result. */
     private byte[] tryOnce(String hexKey) {
         Answer answer = database.query(
                 call("holdfast_try_once", "?, ?, ?"),
@@ -102,11 +102,11 @@ final class OnceIn {
     }
 
     /**
-     * Returns the result of a mark that an older client has written under a garbled key, or null. Those clients send
+     * Returns the result of a mark that an earlier release has stored under a garbled key, or null. That client sent
      * the key as text, which MySQL misreads after a SET NAMES that the driver does not know of. A key in which letters
      * have become question marks may be anyone's, and is not used.
      */
-    private byte[] findOlderMark(Savepoint savepoint) {
+    private byte[] findGarbledMark(Savepoint savepoint) {
         String key = mark.key();
         if (!database.isMysql || key.chars().allMatch(letter -> letter < 128)) return null;
         String hexKey = database.query("SELECT LOWER(HEX(CONVERT(? USING utf8mb4)))", row -> row.getString(1), key);
@@ -176,9 +176,8 @@ final class OnceIn {
         unsentBefore = managed.unsentWrites();
     }
 
-    private String call(String routine, String parameters) {
-        String start = database.isMysql ? "CALL " : "SELECT * FROM ";
-        return start + routine + "(" + (database.isMysql ? MYSQL_KEY : POSTGRESQL_KEY) + ", " + parameters + ")";
+    private static String call(String routine, String parameters) {
+        return "CALL " + routine + "(" + KEY + ", " + parameters + ")";
     }
 
     /** Rolls the work and the mark back. If more or less than that is undone, the transaction must not go on. */

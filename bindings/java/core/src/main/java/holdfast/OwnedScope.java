@@ -18,7 +18,7 @@ final class OwnedScope {
     /** Null behind an unknown wrapper. */
     private final Connection driver;
 
-    /** Null if a commit that returns has succeeded, or if the schema is too old to tell. */
+    /** Null if a commit that returns has succeeded. */
     private Witness witness;
 
     /** Since when take-over can end the transaction, or null if it cannot. */
@@ -36,25 +36,14 @@ final class OwnedScope {
     /** Returns the stored result if the work is done, or null if it must run. */
     byte[] open(List<String> stamps, long wait) {
         if (!database.isMysql || !stamps.isEmpty()) exposed = Lease.Moment.now();
-        if (!database.isMysql) return scope.open(stamps, wait);
-        if (stamps.isEmpty()) return openWithoutTakeOver(stamps, wait);
-        Routine begin = new Routine("holdfast_begin_v2", dataSource, database.connection);
-        return begin.callOr(() -> begin(begin, stamps, wait), () -> openWithoutTakeOver(stamps, wait));
-    }
-
-    private byte[] openWithoutTakeOver(List<String> stamps, long wait) {
-        Routine begin = new Routine("holdfast_begin", dataSource, database.connection);
-        return begin.callOr(() -> begin(begin, stamps, wait), () -> {
-            permission.afterClear();
-            return scope.open(stamps, wait);
-        });
+        return database.isMysql ? begin(stamps, wait) : scope.open(stamps, wait);
     }
 
     /** MariaDB's driver logs each error, and Druid counts it, so there a repeated call must not raise one. */
-    private byte[] begin(Routine routine, List<String> stamps, long wait) {
+    private byte[] begin(List<String> stamps, long wait) {
         boolean raises = driver != null && Wrappers.isConnectorJ(driver) && !database.isBehindDruid();
         permission.beforeBegin();
-        byte[] done = scope.begin(routine.name(), stamps, wait, raises);
+        byte[] done = scope.begin(stamps, wait, raises);
         if (done != null) permission.afterClear();
         return done;
     }
@@ -66,10 +55,10 @@ final class OwnedScope {
      */
     void close(byte[] stored, boolean isLast) {
         boolean needsWitness = !isLast || driver == null;
-        if (permission.hasBegun()) {
+        if (database.isMysql) {
             witness = scope.end(stored, needsWitness);
             permission.afterClear();
-        } else if (needsWitness && !database.isMysql) {
+        } else if (needsWitness) {
             witness = scope.closeWithWitness(stored);
         } else {
             scope.close(stored);

@@ -9,7 +9,6 @@ import java.util.Collection;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
-import javax.sql.DataSource;
 
 /**
  * What one call or one transaction has put into MySQL's variable {@code @holdfast_passed}, which is the permission to
@@ -30,9 +29,6 @@ final class Permission {
     private static final AtomicBoolean MUST_WARN_OF_END = new AtomicBoolean(true);
 
     private final Database database;
-    /** It stands for the account, and may be null. */
-    private final DataSource source;
-
     private final List<Entry> entries = new ArrayList<>();
     /** Whether holdfast_begin may have set the variable, and holdfast_end has not cleared it. */
     private boolean hasBegun;
@@ -50,8 +46,6 @@ final class Permission {
         String text;
 
         boolean isGuard;
-        /** Null unless single statements must prove the lock. */
-        Runnable proof;
 
         Entry(String tag, List<String> digests, List<String> stamps) {
             this.tag = tag;
@@ -73,9 +67,8 @@ final class Permission {
         }
     }
 
-    Permission(Database database, DataSource source) {
+    Permission(Database database) {
         this.database = database;
-        this.source = source;
     }
 
     /**
@@ -84,28 +77,16 @@ final class Permission {
      * @param stamps those that the transaction has guarded for these names
      * @param permits whether the lock gives a permission, which the caller must then end
      */
-    void lock(List<String> digests, List<String> stamps, long wait, boolean permits, TransactionOwner owner) {
-        Entry entry = new Entry(permits ? Scope.newNonce() : NONE, digests, stamps);
-        enterOr(entry, wait, () -> {
-            append(entry);
-            database.send("CALL holdfast_lock(" + LockIn.listOf(digests) + ", " + wait + ")");
-            if (permits) noteWrite(entry, owner);
-            else remove(List.of(entry));
-        });
+    void lock(List<String> digests, List<String> stamps, long wait, boolean permits) {
+        enter(new Entry(permits ? Scope.newNonce() : NONE, digests, stamps), wait);
     }
 
     /** Follows the guard of a join, whose routine gives neither a permission nor a proof. */
-    void addGuard(List<String> digests, List<String> stamps, TransactionOwner owner) {
+    void addGuard(List<String> digests, List<String> stamps) {
         Entry entry = new Entry(Scope.newNonce(), digests, stamps);
         entry.isGuard = true;
-        if (hasBegun) {
-            append(entry);
-            return;
-        }
-        enterOr(entry, 0, () -> {
-            append(entry);
-            noteWrite(entry, owner);
-        });
+        if (hasBegun) append(entry);
+        else enter(entry, 0);
     }
 
     /** Permits what was locked before the transaction's scope, which has a proof of its own. */
@@ -113,21 +94,19 @@ final class Permission {
         if (database.isMysql) append(new Entry(Scope.newNonce(), digests, List.of()));
     }
 
-    private void enterOr(Entry entry, long wait, Runnable singleStatements) {
+    private void enter(Entry entry, long wait) {
         String stamps = entry.stamps.isEmpty() ? NONE : String.join(",", entry.stamps);
         String arguments = String.join("', '", entry.tag, String.join(",", entry.digests), stamps);
         try {
-            new Routine("holdfast_enter", source, database.connection)
-                    .runOr(
-                            () -> database.send("CALL holdfast_enter('" + arguments + "', " + wait + ")"),
-                            singleStatements);
+            database.send("CALL holdfast_enter('" + arguments + "', " + wait + ")");
         } catch (RuntimeException e) {
             takeBack(List.of(entry), e);
             throw e;
         }
-        if (entry.text == null && !entry.tag.equals(NONE)) entries.add(entry);
+        if (!entry.tag.equals(NONE)) entries.add(entry);
     }
 
+    /** Adds an entry inside the scope of holdfast_begin, which needs no proof from holdfast_leave. */
     private void append(Entry entry) {
         Stream<String> parts =
                 Stream.of(List.of(entry.tag), entry.stamps, entry.digests).flatMap(List::stream);
@@ -136,50 +115,19 @@ final class Permission {
         database.send("SELECT CONCAT_WS(_binary'', @holdfast_passed, " + entry.text + ") INTO @holdfast_passed");
     }
 
-    /** Only the first entry is ever proved. */
-    private void noteWrite(Entry entry, TransactionOwner owner) {
-        if (entries.get(0) != entry || hasBegun) return;
-        if (owner == TransactionOwner.HOLDFAST) {
-            Savepoint start = new Savepoint(database);
-            entry.proof = () -> requireSavepoint(start);
-            return;
-        }
-        RowWrite write = RowWrite.read(database, source, entry.digests.get(0));
-        if (write != null) entry.proof = write::require;
-    }
-
-    private static void requireSavepoint(Savepoint start) {
-        try {
-            start.release();
-        } catch (HoldfastException e) {
-            if (!SqlErrors.isRefusal(e, "1305")) throw e;
-            String text = "the work has lost the lock by a caught deadlock, a commit or a rollback; "
-                    + "its later writes are rolled back";
-            throw HoldfastException.of("HF_ETRANSACTION", text, e);
-        }
-    }
-
     /** Takes the permission back, and fails unless the transaction has kept its first lock. */
     void prove(TransactionOwner owner) {
         if (entries.isEmpty()) return;
-        Entry first = entries.get(0);
         boolean mayHaveEnded = owner == TransactionOwner.CALLER;
         try {
-            if (first.text == null) leave(List.copyOf(entries), mayHaveEnded ? PROOF : PROOF_WITHOUT_END);
-            else proveWithoutRoutine(first, mayHaveEnded);
-            remove(List.copyOf(entries));
+            leave(List.copyOf(entries), mayHaveEnded ? PROOF : PROOF_WITHOUT_END);
         } catch (RuntimeException e) {
             boolean hasLeft = Stream.of("LK008", "LK010", "LK016").anyMatch(code -> SqlErrors.isRefusal(e, code));
-            if (hasLeft) entries.removeIf(entry -> entry.text == null);
+            if (hasLeft) entries.clear();
             revoke(e);
             if (!mayHaveEnded || !SqlErrors.isRefusal(e, "LK016")) throw e;
             if (MUST_WARN_OF_END.getAndSet(false)) warn(SqlErrors.firstLine(e.getCause()));
         }
-    }
-
-    private void proveWithoutRoutine(Entry first, boolean mayHaveEnded) {
-        if (first.proof == null || (mayHaveEnded && "0".equals(database.send("SELECT ROW_COUNT() AS v")))) return;
-        database.inCatalog(first.catalog, first.proof);
     }
 
     /** Takes back the entries of all other rows than these, which are given as stamps or digests. */
@@ -261,10 +209,6 @@ final class Permission {
     void afterClear() {
         hasBegun = false;
         entries.clear();
-    }
-
-    boolean hasBegun() {
-        return hasBegun;
     }
 
     /** Tells whether there is a permission that no holdfast_end will clear. */

@@ -5,19 +5,20 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.IOException;
 import java.io.InputStream;
-import java.lang.System.Logger.Level;
 import java.sql.Connection;
 import java.time.Duration;
+import java.util.List;
 import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
 import javax.sql.DataSource;
 
 /** Installs and prunes the guards of a database. */
 final class Schema {
     private static final Pattern CREATED_NAME = Pattern.compile("IF NOT EXISTS (holdfast_\\w+)");
     private static final Pattern INCLUDE = Pattern.compile("(?m)^\\\\ir (.+)\\R");
+    private static final List<String> REFUSED_CHANGES =
+            List.of("1044", "1142", "1227", "1290", "1370", "1792", "1836", "25006", "42501");
 
     private Schema() {}
 
@@ -32,22 +33,17 @@ final class Schema {
                     if (isNeeded(statement, existing)) direct.send(statement);
                 }
             } catch (HoldfastException e) {
-                throwUnlessOnlyOlder(e, existing);
+                throw explain(e, database);
             }
         });
-        Routine.forgetMissing();
     }
 
-    /**
-     * Lets a program start that may not upgrade a whole, older schema of MySQL, with which the calls work. Each schema
-     * ends with holdfast_check_definer. PostgreSQL's schema makes the same decision itself.
-     */
-    private static void throwUnlessOnlyOlder(HoldfastException error, String existing) {
-        boolean isWhole = Stream.of("guards", "done", "check_definer")
-                .allMatch(name -> existing.contains("<holdfast_" + name + ">"));
-        if (!isWhole || !(SqlErrors.isRefusal(error, "1044") || SqlErrors.isRefusal(error, "1290"))) throw error;
-        String finding = "the schema of the guards stays at an older version: " + SqlErrors.firstLine(error);
-        System.getLogger("holdfast").log(Level.WARNING, finding + "; install it as its owner, on the primary");
+    /** Adds the remedy if the account lacks a right, or the server is read-only. */
+    private static HoldfastException explain(HoldfastException error, Database database) {
+        if (REFUSED_CHANGES.stream().noneMatch(code -> SqlErrors.isRefusal(error, code))) return error;
+        String text = "cannot install the guards' schema: " + SqlErrors.firstLine(error.getCause())
+                + SqlErrors.adviceToInstall(database.isMysql);
+        return HoldfastException.of("HF_ETRANSACTION", text, error.getCause());
     }
 
     static void setTakeOver(DataSource dataSource, Duration silence) {

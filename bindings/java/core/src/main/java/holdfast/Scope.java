@@ -36,12 +36,12 @@ final class Scope {
     /** Guards the stamps and opens the mark. Returns the stored result if the work is done, or null if it must run. */
     byte[] open(List<String> stamps, long wait) {
         String answer = call("holdfast_open", opening(stamps, wait));
-        if (!database.isMysql) return resultOf(stateOf(answer));
-        return mark == null ? null : readResult(); // without a key, every refusal is an error
+        return database.isMysql ? readResult() : resultOf(stateOf(answer));
     }
 
     /** MySQL's {@link #open} for a new transaction. If it raises, only a repeated call has to read the answer. */
-    byte[] begin(String routine, List<String> stamps, long wait, boolean raises) {
+    byte[] begin(List<String> stamps, long wait, boolean raises) {
+        String routine = stamps.isEmpty() ? "holdfast_begin" : "holdfast_begin_v2";
         try {
             call(routine, opening(stamps, wait), Boolean.toString(raises));
             if (raises || mark == null) return null;

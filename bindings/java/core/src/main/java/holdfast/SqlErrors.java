@@ -18,12 +18,9 @@ final class SqlErrors {
     private static final String TAKE_OVER =
             "; if take-over is off, holdfast_take_over() lets the next holder of a lock end it; if it is on, "
                     + "lock a name beside each key, or end that transaction by hand: see docs/operation/take-over.md";
-    private static final String INSTALL =
-            "; call installGuards(), or apply the output of 'holdfast schema --guards' to this database"
-                    + Framework.CURRENT.adviceWithoutGuards();
+    private static final String WITHOUT_GUARDS = Framework.CURRENT.adviceWithoutGuards();
     private static final String GRANT =
-            "; install the guards, and grant this account the rights that docs/operation/schema.md lists"
-                    + Framework.CURRENT.adviceWithoutGuards();
+            "; grant this account the rights that docs/operation/schema.md lists" + WITHOUT_GUARDS;
     private static final Pattern OWN_CODE = Pattern.compile("holdfast (LK\\d+)");
 
     /** Its pattern is sought in the error's {@link #codeOf code}, a space, and its message. */
@@ -38,9 +35,7 @@ final class SqlErrors {
             new Refusal("^(55P03|1205) .*take-over", "HF_BUSY", NAME_IN_USE),
             new Refusal("^(55P03|1205) ", "HF_BUSY", NAME_IN_USE + TAKE_OVER),
             new Refusal("^LK0(04|10|11|14|15|16)", "HF_ETRANSACTION", ""),
-            new Refusal("^(42P01|1146) ", "HF_EREFUSED", INSTALL),
-            new Refusal("^1142 ", "HF_EREFUSED", GRANT),
-            new Refusal("^1449 ", "HF_EREFUSED", "; create that account, and grant it rights on this database"),
+            new Refusal("^1449 ", "HF_ETRANSACTION", "; create that account, and grant it rights on this database"),
             new Refusal(
                     "^(25006|1792) |^S1009 Connection is read-only",
                     "HF_ETRANSACTION",
@@ -50,10 +45,17 @@ final class SqlErrors {
                     "HF_ETRANSACTION",
                     "; no transaction is open, or it has failed or was ended by the work"),
             new Refusal("^LK003", "HF_EINVALID", ""),
-            new Refusal("^(42883|1305) ", "HF_ETRANSACTION", INSTALL),
-            new Refusal("^(42501|1370) ", "HF_ETRANSACTION", GRANT));
+            new Refusal("^(42883|42P01) ", "HF_ETRANSACTION", adviceToInstall(false) + WITHOUT_GUARDS),
+            new Refusal("^(1305|1146) ", "HF_ETRANSACTION", adviceToInstall(true) + WITHOUT_GUARDS),
+            new Refusal("^(42501|1370|1142) ", "HF_ETRANSACTION", GRANT));
 
     private SqlErrors() {}
+
+    static String adviceToInstall(boolean isMysql) {
+        return "; the schema's owner must install it on the primary, with installGuards(), the starter's "
+                + "holdfast.guards.install=true, or the output of 'holdfast schema --guards "
+                + (isMysql ? "mysql'" : "postgresql'");
+    }
 
     /** Translates the error of one of Holdfast's own statements. */
     static HoldfastException translate(SQLException error) {
@@ -96,13 +98,6 @@ final class SqlErrors {
                 || numberOf(error).matches("1927|2006|2013")
                 || firstLine(error).contains("server conn crashed")
                 || (error.getSQLState() == null && firstLine(error).equals("Connection is closed"));
-    }
-
-    /** Tells whether a routine does not exist, or is not granted. MySQL has the same number for a savepoint. */
-    static boolean isMissingRoutine(HoldfastException error) {
-        return error.getCause() instanceof SQLException cause
-                && numberOf(cause).matches("1305|1370|42883|42501")
-                && !firstLine(cause).contains("SAVEPOINT holdfast_");
     }
 
     /** Tells whether MySQL lacks or denies a routine or a table, as it does after the USE of another database. */

@@ -150,9 +150,9 @@ public abstract class Transactions<X extends Transaction> {
     }
 
     /**
-     * Creates or upgrades the guards' tables and routines. The account needs the right to create them. It is safe at
-     * each start. It fails with {@code HF_ETRANSACTION} inside a transaction, and if the schema needs a repair, as when
-     * its tables were dropped.
+     * Creates or upgrades the guards' tables and routines. It is safe at each start, and changes nothing if the schema
+     * is current. It fails with {@code HF_ETRANSACTION} inside a transaction, if the account may not make a change that
+     * is needed, and if the schema needs a repair, as when its tables were dropped.
      *
      * <p>Druid cannot parse the definitions of routines, so this call sends them on the driver's own connection, past
      * the pool's filters.

@@ -56,11 +56,11 @@ package holdfast;
  *     the API                       Jdbc
  *     guards and marks              OnceIn, Scope, Witness
  *     transaction locks             LockIn, LockedRows, TransactionOwner
- *     protected tables on MySQL     Permission, RowWrite
+ *     protected tables on MySQL     Permission
  *     take-over                     TakeOver, HolderWatch
  *
  * The application's database
- *     statements and errors         Database, Routine, Savepoint, Packets, Schema, SqlErrors
+ *     statements and errors         Database, Savepoint, Packets, Schema, SqlErrors
  *     drivers, pools and proxies    Connectors, PoolLimits, Wrappers, Shards
  *
  * The agent

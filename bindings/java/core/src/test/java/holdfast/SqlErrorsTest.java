@@ -33,9 +33,7 @@ class SqlErrorsTest {
     @MethodSource("vectors")
     void theCodeAndTheAdvice(JsonNode vector) {
         HoldfastException error = errorOf(vector);
-        boolean hasCode =
-                vector.hasNonNull("code") && !textOf(vector, "no_code_in").contains("java");
-        assertEquals(hasCode ? textOf(vector, "code") : "HF_EREFUSED", error.code());
+        assertEquals(vector.hasNonNull("code") ? textOf(vector, "code") : "HF_EREFUSED", error.code());
         String text = error.getMessage().toLowerCase(Locale.ROOT);
         assertTrue(text.contains(textOf(vector, "advice")), text);
         assertFalse(vector.has("wrong_advice") && text.contains(textOf(vector, "wrong_advice")), text);
@@ -46,7 +44,6 @@ class SqlErrorsTest {
     void theNextStep(JsonNode vector) {
         HoldfastException error = errorOf(vector);
         String next = textOf(vector, "next");
-        assertEquals(next.equals("fall back"), SqlErrors.isMissingRoutine(error));
         assertEquals(next.equals("end silent"), TakeOver.isAskedFor(error));
         TakeOver.noteEnded(error);
         assertEquals(next.equals("note take-over"), error.getMessage().contains("may have ended"));

@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: MIT
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assertions.fail;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
+
+import com.zaxxer.hikari.HikariDataSource;
+import holdfast.Codec;
+import holdfast.Grant;
+import holdfast.Jdbc;
+import holdfast.JdbcTransactions;
+import holdfast.SpringGuards;
+import holdfast.SpringLockIn;
+import java.sql.Connection;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.function.Executable;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.datasource.DriverManagerDataSource;
+
+/** A schema that lacks a routine, and an account that lacks a right. Each test has a database of its own. */
+class SchemaTest extends Bank {
+    private static final String COMMAND =
+            "'holdfast schema --guards " + (SERVER.isPostgresql() ? "postgresql'" : "mysql'");
+
+    /** It names the database, and also an account. */
+    private final String name = "schema_" + id.substring(0, 8);
+    private final String url = SERVER.jdbcUrl().replaceFirst("/\\w*\\?", "/" + name + "?");
+    private final HikariDataSource pool = Pools.hikari(new Server(url, SERVER.driver(), null));
+    private final JdbcTemplate owner = new JdbcTemplate(pool);
+    private final JdbcTransactions transactions = new JdbcTransactions(STORE, pool);
+
+    @BeforeEach
+    void install() {
+        outside("CREATE DATABASE " + name);
+        pool.setMaximumPoolSize(1);
+        transactions.installGuards();
+    }
+
+    @AfterEach
+    void close() {
+        pool.close();
+    }
+
+    private void drop(String routine) {
+        if (SERVER.isPostgresql()) {
+            String overloads = "SELECT string_agg(oid::regprocedure::text, ', ') FROM pg_proc WHERE proname = ?";
+            owner.execute("DROP FUNCTION " + owner.queryForObject(overloads, String.class, routine));
+        } else {
+            owner.execute("DROP PROCEDURE " + routine);
+        }
+    }
+
+    private static void assertAsksForInstallation(Executable call) {
+        String message = assertCode("HF_ETRANSACTION", call).getMessage();
+        for (String words : List.of("owner", "installGuards()", COMMAND)) assertTrue(message.contains(words), message);
+    }
+
+    private void call(String form, Runnable work) throws Exception {
+        Jdbc.Work<RuntimeException> text = () -> {
+            work.run();
+            return "";
+        };
+        switch (form) {
+            case "run" -> transactions.run(id, transaction -> text.run());
+            case "once" -> transactions.once(List.of(), id, Codec.TEXT, transaction -> text.run());
+            case "lock first" -> transactions.run(List.of(), each -> text.run(), SpringLockIn.first(List.of(id)));
+            case "join" -> new SpringJdbc(pool).inTransaction(() -> {
+                new SpringGuards(pool).join(STORE, id);
+                return text.run();
+            });
+            default -> callInOpenTransaction(form, text);
+        }
+    }
+
+    private void callInOpenTransaction(String form, Jdbc.Work<RuntimeException> work) throws Exception {
+        try (Grant grant = STORE.lock(id); Connection connection = pool.getConnection()) {
+            connection.setAutoCommit(false);
+            switch (form) {
+                case "onceIn" -> Jdbc.onceIn(connection, id, work);
+                case "lockIn" -> Jdbc.lockIn(connection, List.of(id), work::run);
+                default -> grant.guard(connection);
+            }
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "run, holdfast_open, holdfast_begin_v2",
+        "once, holdfast_open, holdfast_begin",
+        "lock first, holdfast_lock, holdfast_enter",
+        "join, holdfast_join, holdfast_enter",
+        "guard, holdfast_join, holdfast_join_v2",
+        "onceIn, holdfast_open, holdfast_open",
+        "lockIn, holdfast_lock, holdfast_enter"
+    })
+    void aMissingRoutineFailsTheCallUntilItIsInstalled(String form, String ofPostgresql, String ofMysql)
+            throws Exception {
+        drop(SERVER.isPostgresql() ? ofPostgresql : ofMysql);
+        assertAsksForInstallation(() -> call(form, () -> fail("the work has run")));
+        assertFree();
+        if (!SERVER.isPostgresql()) assertNull(owner.queryForObject("SELECT @holdfast_passed", String.class));
+        transactions.installGuards();
+        call(form, () -> {});
+    }
+
+    /** Returns those of a new account that may create nothing. */
+    private JdbcTransactions ofApplication(String rightsOnMysql) {
+        owner.execute("CREATE USER " + name);
+        if (SERVER.isPostgresql()) {
+            owner.execute("REVOKE CREATE ON SCHEMA public FROM PUBLIC");
+            owner.execute("GRANT SELECT, INSERT, UPDATE ON holdfast_guards, holdfast_done TO " + name);
+        } else {
+            owner.execute("GRANT " + rightsOnMysql + " ON " + name + ".* TO " + name);
+        }
+        return new JdbcTransactions(STORE, new DriverManagerDataSource(url.replaceFirst("user=\\w+", "user=" + name)));
+    }
+
+    @Test
+    void anAccountThatMayCreateNothingInstallsOnlyOverTheCurrentSchema() {
+        JdbcTransactions application = ofApplication("SELECT, EXECUTE");
+        application.installGuards();
+        drop("holdfast_lock");
+        assertAsksForInstallation(application::installGuards);
+    }
+
+    @Test
+    void aDeniedRoutineFailsTheCall() throws Exception {
+        assumeFalse(SERVER.isPostgresql());
+        JdbcTransactions application = ofApplication("SELECT");
+        for (String routine : List.of("holdfast_begin", "holdfast_end")) {
+            owner.execute("GRANT EXECUTE ON PROCEDURE " + routine + " TO " + name);
+        }
+        assertEquals("done", application.once(List.of(), id, Codec.TEXT, transaction -> "done"));
+        String message = assertCode("HF_ETRANSACTION", () -> application.run(id, transaction -> fail())).getMessage();
+        assertTrue(message.contains("holdfast_begin_v2") && message.contains("grant this account"), message);
+        assertFree();
+    }
+}
