@@ -243,22 +243,21 @@ def test_go(takes_the_lock, tmp_path):
     assert f"/bindings/go v{VERSION}" in (tmp_path / "go.mod").read_text()
 
 
-@pytest.mark.parametrize("group", ["org.example.holdfast", "holdfast"])
-def test_java(takes_the_lock, published, tmp_path, group):
-    """The owner's group comes from Central, and the earlier one from the release's files."""
-    repository = published.central.url if group != "holdfast" else (tmp_path / "maven").as_uri()
-    dependencies = block("bindings/java/README.md", "xml").replace("org.example.holdfast", group)
+@pytest.mark.parametrize("source", ["Central", "the release's files"])
+def test_java(takes_the_lock, published, tmp_path, source):
+    repository = published.central.url if source == "Central" else (tmp_path / "maven").as_uri()
+    dependencies = block("bindings/java/README.md", "xml")
     (tmp_path / "pom.xml").write_text(POM.format(repository=repository, dependencies=dependencies))
     (tmp_path / "Order.java").write_text(block("docs/guide/java.md", "java", "class Order"))
     local = TREE.parent / "maven"  # it keeps Maven's plugins between runs
-    takes_the_lock(f"""tar -xf {FILES}/holdfast-{VERSION}-maven.tar.gz; rm -rf {local}/{{holdfast,org/example}}
+    takes_the_lock(f"""tar -xf {FILES}/holdfast-{VERSION}-maven.tar.gz; rm -rf {local}/org/example
         mvn -q -B -Dmaven.repo.local={local} org.apache.maven.plugins:maven-dependency-plugin:3.10.0:copy-dependencies
         java -cp 'target/dependency/*' Order.java""", MAVEN_OPTS=os.environ.get("MAVEN_OPTS", ""))
 
 
-def test_gradle_finds_the_agents_under_the_earlier_group(takes_the_lock, tmp_path):
+def test_gradle_finds_the_agents(takes_the_lock, tmp_path):
     gradle = run("scripts/tools/conda-packages --no-deps gradle=9.3.1", TREE, os.environ).strip() + "/bin/gradle"
-    dependencies = block("docs/operation/laptops.md", "kotlin").replace("org.example.holdfast", "holdfast")
+    dependencies = block("docs/operation/laptops.md", "kotlin")
     application = 'plugins { application }\napplication { mainClass = "Order" }\n'
     (tmp_path / "build.gradle.kts").write_text(application + dependencies)
     (tmp_path / "src/main/java").mkdir(parents=True)

@@ -73,7 +73,7 @@ def test_no_package_or_install_line_keeps_the_old_version(tree):
     old = re.escape(tree.run("scripts/release/setting version").strip())
     tree.run(f"scripts/set-release --version {VERSION}")
     pattern = rf"holdfast[a-z0-9-]*([-:/]|</artifactId><version>){old}"
-    assert tree.attempt(f"git grep -nE '{pattern}' -- . ':!CHANGELOG.md' ':!UPGRADING.md'").stdout == ""
+    assert tree.attempt(f"git grep -nE '{pattern}' -- . ':!CHANGELOG.md'").stdout == ""
 
 
 def test_past_releases_keep_their_names(tree):
@@ -81,7 +81,7 @@ def test_past_releases_keep_their_names(tree):
     sentence = f"Clients of {old} or earlier, such as Holdfast {old}, differ.\n"
     tree.run(f"printf '{sentence}' | tee -a docs/guide/java.md README.md; scripts/set-release --version {VERSION}")
     assert tree.read("docs/guide/java.md").endswith(sentence) and tree.read("README.md").endswith(sentence)
-    assert tree.run("git diff --name-only src debian/*.symbols UPGRADING.md tests") == ""
+    assert tree.run("git diff --name-only src debian/*.symbols tests") == ""
     assert tree.run("git diff --numstat debian/changelog").split()[:2] == ["6", "0"]
 
 
