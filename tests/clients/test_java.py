@@ -42,16 +42,11 @@ def test_java_opens_lazily(run):
     run(JAVAS[-1], *junit("-c", "holdfast.LazyOpenOnRedis"))
 
 
-@pytest.mark.parametrize("release", [None, pytest.param("43d2f4c7", marks=slow)])
-def test_java_has_metrics_and_logs(run, tmp_path, release):
+def test_java_has_metrics_and_logs(run, tmp_path):
     with holdfast.Store("memory:") as store:
         lines = [line for line in store.metrics().splitlines() if "{prefix=" not in line]
     (tmp_path / "metrics").write_text("\n".join(lines))
-    agent = HOLDFAST
-    if release:
-        agent = output(ROOT / "tests/compat/released/build-release", release) + "/build/cli/holdfast"
-    run("env", f"HOLDFAST_AGENT={agent}", JAVAS[-1], f"-Dmetrics={tmp_path}/metrics", f"-Dreleased={bool(release)}",
-        *junit("-c", "holdfast.MetricsInOwnJvm"), cwd=ROOT)
+    run(JAVAS[-1], f"-Dmetrics={tmp_path}/metrics", *junit("-c", "holdfast.MetricsInOwnJvm"), cwd=ROOT)
 
 
 def test_java_recipes_for_metrics_are_those_that_run():
@@ -152,13 +147,19 @@ def test_java_service_leaves_nothing_behind(start, server, name, tmp_path):
     assert ends == [f"end {number + 1}" for number in range(len(ends))] and len(ends) >= 3
 
 
-@slow
-def test_java_says_what_an_old_agent_lacks(start, server, name):
-    old = output(ROOT / "tests/compat/released/build-release", "58983fb7") + "/build/cli/holdfast"
-    worker = start("java", server("sqlite"), HOLDFAST_AGENT=old)
-    with pytest.raises(Refused, match=r"HF_EUNSUPPORTED.*install a newer holdfast"):
-        worker("lease", name, 1000)
-    assert worker("once", name, "", "done") == "done"
+@pytest.mark.parametrize("is_named", [True, False])
+def test_java_refuses_an_old_agent(tmp_path, is_named):
+    old = tmp_path / "holdfast"
+    old.write_text(f"""#!/bin/sh\n'{HOLDFAST}' serve | sed -u 's/,"stats"]/]/'\n""")
+    old.chmod(0o755)
+    path = f"{tmp_path}:{os.environ['PATH']}"
+    refusal = f"HF_EAGENT.*{re.escape(str(old))} is too old; install the agent of this client's release"
+    with Worker(COMMANDS["java"], HOLDFAST_AGENT=str(old) if is_named else "", PATH=path) as worker:
+        with pytest.raises(Refused, match=refusal):
+            worker("open", "memory:", 30000)
+        worker("open_lazily", "memory:")
+        with pytest.raises(Refused, match=refusal):
+            worker("lock", "a")
 
 
 @slow

@@ -98,6 +98,7 @@ final class Worker {
         Object result = "";
         switch (w[0]) {
             case "open" -> store = Store.open(w[1], Option.watchdog(Duration.ofMillis(Long.parseLong(w[2]))));
+            case "open_lazily" -> store = Store.open(w[1], Option.lazy());
             case "lock" -> grant = store.lockAll(List.of(w).subList(1, w.length));
             case "hold" -> work(grant = store.lock(w[1]), new PrintStream(new FileOutputStream(w[2], true)));
             case "left" -> result = grant.left().toMillis();

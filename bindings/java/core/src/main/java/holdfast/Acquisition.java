@@ -97,9 +97,8 @@ final class Acquisition {
     }
 
     private Grant attempt(Agent agent) throws InterruptedException {
-        if (isFirm) agent.require("keep", "a lease that outlasts a pause");
         boolean isPeriodic = request.get("op").equals("once") && request.containsKey("every");
-        if (isPeriodic && agent.has("age")) request.put("age", called.elapsed());
+        if (isPeriodic) request.put("age", called.elapsed());
         Lease lease = agent.acquire(request);
         try {
             return new Grant(agent, lease, names, Agents.await(lease.reply), refresh);

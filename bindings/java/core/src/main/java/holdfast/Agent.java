@@ -30,10 +30,10 @@ final class Agent {
     /** A request for the agent's figures, and the time until which a scrape waits for it. */
     record Probe(CompletableFuture<Void> answered, Deadline deadline) {}
 
-    Agent(Process started, Map<String, Object> hello, AgentWatch watch) {
+    Agent(AgentProcess process, Map<String, Object> hello, AgentWatch watch) {
         tally = watch.tally;
         stats = new AgentStats(tally);
-        process = new AgentProcess(started);
+        this.process = process;
         conversation = new Conversation(process);
         ready = conversation.ready.thenApply(greeting -> {
             watch.greeted(this, greeting);
@@ -63,7 +63,7 @@ final class Agent {
         Probe next = new Probe(new CompletableFuture<>(), Deadline.in(PROBE_PATIENCE));
         Probe current = lastProbe.updateAndGet(last -> last.answered.isDone() ? next : last);
         if (current != next) return current;
-        inbox.execute(() -> conversation.probe(reply -> {
+        inbox.execute(() -> conversation.send(Map.of("op", "stats"), reply -> {
             stats.accept(reply);
             next.answered.complete(null);
         }));
@@ -73,15 +73,6 @@ final class Agent {
     boolean isSilent() {
         Probe last = lastProbe.get();
         return !last.answered.isDone() && last.deadline.left() <= 0;
-    }
-
-    boolean has(String feature) {
-        return ready.join().list("features").contains(feature);
-    }
-
-    /** Refuses a call that this agent is too old for. If hello has failed, the call itself reports that. */
-    void require(String feature, String purpose) {
-        if (ready.join().is("HF_OK") && !has(feature)) throw HoldfastException.oldAgent(purpose);
     }
 
     /** Begins a wait. The lease's reply completes with its outcome. */

@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -16,12 +17,16 @@ import java.util.function.Consumer;
 final class AgentProcess {
     private static final int PIPE_BYTES = 4096;
 
+    /** The words with which the agent was started. */
+    final List<String> command;
+
     private final Process process;
     private final ExecutorService writer = Daemons.executor("holdfast-writer");
     private final ByteArrayOutputStream unsent = new ByteArrayOutputStream();
     private volatile boolean wasSilent;
 
-    AgentProcess(Process process) {
+    AgentProcess(List<String> command, Process process) {
+        this.command = command;
         this.process = process;
     }
 

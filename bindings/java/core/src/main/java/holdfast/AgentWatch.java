@@ -34,23 +34,14 @@ final class AgentWatch {
 
     /** Takes an agent's reply to hello, before any caller sees it. */
     void greeted(Agent started, Reply greeting) {
-        if (OUTAGES.stream().anyMatch(greeting::is)) countAndAnnounce(Figure.ERRORS);
+        if (OUTAGES.stream().anyMatch(greeting::is)) tally.count(Figure.ERRORS);
         if (!greeting.is("HF_OK")) return;
-        boolean hasStats = greeting.list("features").contains("stats");
-        countAndAnnounce(hasStats ? Figure.AGENTS_WITH_STATS : Figure.AGENTS_WITHOUT_STATS);
-        String subject = greeting.has("url") ? "the agent of " + Names.escape(greeting.text("url")) : "the agent";
+        String subject = "the agent of " + Names.escape(greeting.text("url"));
         if (agent == null) enlist();
         else noteReturn(subject);
         agent = started;
         started.onDeath(how -> EventLog.DEATHS.writeLater(() -> subject + " has died (" + how.get()
                 + "); its locks end with their leases, and the next call starts a new agent"));
-    }
-
-    /** These figures decide which families exist. */
-    private void countAndAnnounce(Figure figure) {
-        boolean isFirst = tally.get(figure) == 0;
-        tally.count(figure);
-        if (isFirst && MetricsBridge.hasListeners()) Daemons.report(MetricsBridge::announceSeries);
     }
 
     private void enlist() {

@@ -194,7 +194,9 @@ final class Attempt<X extends Transaction, T> {
             Lease.Moment began = Lease.Moment.now();
             T result = work.run(transaction);
             if (terms.mark != null) Interrupts.requireNone(terms.mark.key());
-            if (locks.hasShownLoss()) LossRule.apply(terms, locked, began);
+            if (locks.hasShownLoss()) {
+                throw LossRule.refusal("the work", terms.timeLimit(), locked.elapsed(), began.elapsed());
+            }
             Codec.Encoded<T> encoded = encode(result);
             hasReachedCommit = true;
             transaction.commit(scope, encoded.stored());

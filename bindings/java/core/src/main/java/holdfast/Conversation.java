@@ -67,17 +67,20 @@ final class Conversation {
     void begin(Map<String, Object> hello) {
         Map<String, Object> request = new HashMap<>(hello);
         boolean mustBeShared = request.remove(Option.REQUIRE_SHARED) != null;
-        send(request, greeting -> greeted(mustBeShared ? refuseLocal(greeting) : greeting));
+        send(request, greeting -> greeted(check(greeting, mustBeShared)));
         process.listen(this::receive, this::disconnected);
     }
 
-    private static Reply refuseLocal(Reply greeting) {
-        if (!greeting.is("HF_OK") || greeting.number("shared") != 0) return greeting;
-        String text = greeting.has("shared")
-                ? "the store " + greeting.text("url") + " excludes no other machine, but a shared store is required; "
-                        + "name a server in the URL or in HOLDFAST_STORE"
-                : HoldfastException.oldAgent("telling whether the store is shared")
-                        .getMessage();
+    /** Returns the reply to hello, or a failure in its place. A failure that the client has made has no version. */
+    private Reply check(Reply greeting, boolean mustBeShared) {
+        if (greeting.has("version") && !greeting.list("features").contains("stats")) {
+            String text = "the agent " + Launcher.describe(process.command)
+                    + " is too old; install the agent of this client's release";
+            return Reply.failure("HF_EAGENT", text);
+        }
+        if (!mustBeShared || !greeting.is("HF_OK") || greeting.number("shared") != 0) return greeting;
+        String text = "the store " + greeting.text("url") + " excludes no other machine, "
+                + "but a shared store is required; name a server in the URL or in HOLDFAST_STORE";
         return Reply.failure("HF_EUNSUPPORTED", text);
     }
 
@@ -224,18 +227,13 @@ final class Conversation {
     synchronized void close(Consumer<Reply> onStats) {
         leases.values().forEach(Lease::reportClose);
         leases.values().forEach(lease -> lease.end(true));
-        long id = hasStats() ? send(Map.of("op", "stats"), reply -> {}) : 0;
+        long id = isConnected() ? send(Map.of("op", "stats"), reply -> {}) : 0;
         end(Reply.CLOSED);
         if (id != 0) calls.put(id, onStats);
     }
 
-    /** Asks for the agent's figures. An agent that has none shows at least that it answers. */
-    void probe(Consumer<Reply> done) {
-        send(Map.of("op", hasStats() ? "stats" : "ping"), done);
-    }
-
-    private boolean hasStats() {
-        return ready.getNow(Reply.CLOSED).list("features").contains("stats");
+    private boolean isConnected() {
+        return ready.getNow(Reply.CLOSED).is("HF_OK");
     }
 
     synchronized void beginClosing() {

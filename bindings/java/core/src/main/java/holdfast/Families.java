@@ -96,14 +96,6 @@ final class Families {
                 .add(Figure.AGENT_RESTARTS);
         gauge("agents_down", "Agents that have died and are not replaced yet, or do not answer.")
                 .add(() -> agents.stream().filter(AgentWatch::isDown).count());
-        boolean hasStats = tally.get(Figure.AGENTS_WITH_STATS) > 0 || tally.get(Figure.AGENTS_WITHOUT_STATS) == 0;
-        if (hasStats) addStats();
-        if (hasStats || tally.get(Figure.ERRORS) > 0) {
-            counter("request_errors", "Requests to the store that failed.").add(Figure.ERRORS);
-        }
-    }
-
-    private void addStats() {
         gauge("unanswered_acquires", "Acquires in progress whose last request got no reply.")
                 .add(() -> ofAgents("unanswered").sum());
         gauge("undelivered_releases", "Releases that have not reached the store yet.")
@@ -118,6 +110,7 @@ final class Families {
         counter("unrecorded", "Runs and successes of jobs that could not be recorded.")
                 .add(Figure.UNRECORDED);
         counter("notifications", "Notifications received from the store.").add(Figure.NOTIFICATIONS);
+        counter("request_errors", "Requests to the store that failed.").add(Figure.ERRORS);
     }
 
     private LongStream ofAgents(String gauge) {

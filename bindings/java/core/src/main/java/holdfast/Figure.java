@@ -33,9 +33,5 @@ enum Figure {
     RENEWALS,
     ERRORS,
     NOTIFICATIONS,
-    UNRECORDED,
-
-    // These two decide whether the agents' families are shown.
-    AGENTS_WITH_STATS,
-    AGENTS_WITHOUT_STATS
+    UNRECORDED
 }

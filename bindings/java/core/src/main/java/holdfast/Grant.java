@@ -120,7 +120,6 @@ public final class Grant implements AutoCloseable {
      * @throws HoldfastException with another code if the store has failed. The old deadline then still holds
      */
     public void extend(Duration time) {
-        agent.require("extend", "extending a lease");
         long millis = Option.millis(time);
         if (millis <= 0) throw HoldfastException.of("HF_EINVALID", "a lease must last at least 100 ms, not " + time);
         requireHeld();
@@ -137,7 +136,6 @@ public final class Grant implements AutoCloseable {
      * @throws HoldfastException with {@code HF_EINVALID} if the grant is not from {@link Store#writeLock}
      */
     public void downgrade() {
-        agent.require("downgrade", "turning a write lock into a read lock");
         requireHeld();
         Reply outcome = agent.call(Map.of("op", "downgrade", "of", lease.id)).join();
         if (outcome.is("HF_EINVALID")) outcome.requireOk("");
@@ -229,14 +227,13 @@ public final class Grant implements AutoCloseable {
     }
 
     Reply makeFirm() {
-        agent.require("keep", "a lease that outlasts a pause");
         return agent.keep(lease);
     }
 
-    /** Makes the client renew a fixed lease, or stop doing so. An old agent cannot extend, so its lease stays fixed. */
+    /** Makes the client renew a fixed lease, or stop doing so. */
     void setRenewal(boolean isNeeded) {
-        lease.needsRenewal = isNeeded && agent.has("extend");
-        if (lease.needsRenewal) agent.tickNow();
+        lease.needsRenewal = isNeeded;
+        if (isNeeded) agent.tickNow();
     }
 
     void onEnd(Runnable action) {
@@ -261,7 +258,6 @@ public final class Grant implements AutoCloseable {
 
     /** Marks the work done, and waits out a short outage of the store, after which the work would run again. */
     Reply complete(String result) {
-        if (!agent.has("releaseWait")) return end(result);
         return release(Map.of("result", result, "wait", MARK_PATIENCE)).join();
     }
 

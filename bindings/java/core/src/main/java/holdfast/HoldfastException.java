@@ -46,10 +46,10 @@ package holdfast;
  *       right. The message has the reason. A commit that {@linkplain #isInDoubt is in doubt} can have this code too.
  *   <li>{@code HF_EEXHAUSTED}: Memory, disk space or file descriptors have run out, or the program holds more locks
  *       than the agent can renew.
- *   <li>{@code HF_EUNSUPPORTED}: The store lacks the feature, or the agent is too old for it. The message says which.
- *   <li>{@code HF_EAGENT}: The agent cannot be started, hangs or has died. If the message is "cannot start the agent",
- *       install the agent where {@link Store#open(String, Option...)} looks for it. If the agent has died, the next
- *       call starts a new one.
+ *   <li>{@code HF_EUNSUPPORTED}: The store lacks the feature. The message says which.
+ *   <li>{@code HF_EAGENT}: The agent cannot be started, is too old, hangs or has died. In the first two cases, install
+ *       the agent of this client's release where {@link Store#open(String, Option...)} looks for it. If the agent has
+ *       died, the next call starts a new one.
  * </ul>
  */
 @SuppressWarnings("serial")
@@ -172,11 +172,6 @@ public class HoldfastException extends RuntimeException {
     static HoldfastException interrupted(String wait, InterruptedException cause) {
         Thread.currentThread().interrupt();
         return of("HF_CANCELLED", wait + " was interrupted", cause);
-    }
-
-    static HoldfastException oldAgent(String purpose) {
-        String remedy = "; install a newer holdfast, or add the jar that has the agent of this client's version";
-        return of("HF_EUNSUPPORTED", "the agent is too old for " + purpose + remedy);
     }
 
     /** {@return the name of the outcome, such as {@link #HF_MISMATCH} or {@link #HF_EUNREACHABLE}} */

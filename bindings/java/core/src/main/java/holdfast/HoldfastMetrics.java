@@ -71,7 +71,7 @@ public final class HoldfastMetrics {
      *
      * @param name such as {@code holdfast_client_lost_total}
      * @return its value
-     * @throws NoSuchElementException if there is no such sample, as when the agent is too old to tell it
+     * @throws NoSuchElementException if there is no such sample
      */
     public double value(String name) {
         return find(name, List.of());

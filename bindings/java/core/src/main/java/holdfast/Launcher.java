@@ -6,6 +6,8 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
+import java.util.stream.Stream;
 
 /** Starts the agents of one store: the command that $HOLDFAST_AGENT names, the one in a jar, or the one on the PATH. */
 final class Launcher {
@@ -23,7 +25,7 @@ final class Launcher {
 
     private String bundledFailure = "";
 
-    synchronized Process start() {
+    synchronized AgentProcess start() {
         try {
             if (usesBundled) return unpackAndRun();
         } catch (IOException e) {
@@ -54,19 +56,31 @@ final class Launcher {
     }
 
     /** One thread does this at a time: Linux refuses to run a file while another thread's new child has it open. */
-    private static synchronized Process unpackAndRun() throws IOException {
+    private static synchronized AgentProcess unpackAndRun() throws IOException {
         try (BundledAgent bundled = new BundledAgent()) {
             return run(List.of(bundled.unpack().toString()));
         }
     }
 
-    private static Process run(List<String> words) throws IOException {
+    private static AgentProcess run(List<String> words) throws IOException {
         List<String> command = new ArrayList<>(words);
         if (!words.get(words.size() - 1).equals("serve")) command.add("serve");
         ProcessBuilder builder = new ProcessBuilder(command);
         builder.environment().put("HOLDFAST_AGENT_FOR", programName());
-        if (Platform.IS_WINDOWS) return startInOwnConsole(builder);
-        return builder.redirectError(ProcessBuilder.Redirect.INHERIT).start();
+        if (!Platform.IS_WINDOWS) builder.redirectError(ProcessBuilder.Redirect.INHERIT);
+        return new AgentProcess(words, Platform.IS_WINDOWS ? startInOwnConsole(builder) : builder.start());
+    }
+
+    /** Returns a command for a message. A program from the PATH appears with its folder. */
+    static String describe(List<String> words) {
+        String program = words.get(0);
+        if (words.size() > 1 || new File(program).getParent() != null) return String.join(" ", words);
+        return Stream.of(Objects.toString(System.getenv("PATH"), "").split(File.pathSeparator))
+                .map(folder -> new File(folder, Platform.IS_WINDOWS ? program + ".exe" : program))
+                .filter(file -> file.isFile() && file.canExecute())
+                .map(File::getPath)
+                .findFirst()
+                .orElse(program);
     }
 
     /** Returns the name that listings show: that of the jar or the main class, as jps has it. */

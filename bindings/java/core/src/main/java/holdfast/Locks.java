@@ -49,7 +49,7 @@ final class Locks implements AutoCloseable {
 
     private byte[] acquireJob(Store store) throws InterruptedException {
         Grant grant = store.acquire("once", List.of(terms.mark.key()), terms.ofJob());
-        boolean hasMark = grant.reply.text("key") != null && grant.reply.number("keep") != 0;
+        boolean hasMark = grant.reply.text("key") != null; // a period that is done and over has none
         if (hasMark) mark = terms.mark.inPeriod(grant.reply.text("key"), grant.reply.number("keep"));
         if (grant.reply.is("HF_DONE")) {
             needsConfirmation = hasMark;
@@ -58,11 +58,6 @@ final class Locks implements AutoCloseable {
         job = grant;
         store.holds().bind(grant);
         add(grant);
-        if (!hasMark) {
-            throw HoldfastException.of(
-                    "HF_EUNSUPPORTED",
-                    "the agent is too old for a transaction with the option every; upgrade the command holdfast");
-        }
         terms.stayIn(grant.period());
         return null;
     }

@@ -38,7 +38,7 @@ public final class MetricsBridge {
 
     /** The meters of one registry. Any thread may call them. */
     public interface Listener {
-        /** Learns that {@link MetricsBridge#series} may have changed. */
+        /** Learns that {@link MetricsBridge#series} may have grown. */
         void updateSeries();
 
         /**
@@ -105,10 +105,6 @@ public final class MetricsBridge {
      */
     public static void muteLoss(Grant grant) {
         if (grant.lease != null) grant.lease.muteLoss(); // a test's mock has none
-    }
-
-    static boolean hasListeners() {
-        return !LISTENERS.isEmpty();
     }
 
     static void announceSeries() {

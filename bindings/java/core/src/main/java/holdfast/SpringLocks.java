@@ -329,11 +329,8 @@ public final class SpringLocks {
      * @param grants its locks
      * @param options those with which it has joined
      * @param worked how long it has run
-     * @param hasReturned false if it has thrown
      */
-    public void afterLoss(
-            String place, List<Grant> grants, List<Option> options, Duration worked, boolean hasReturned) {
-        if (hasReturned && LossRule.COMMITS) return;
+    public void afterLoss(String place, List<Grant> grants, List<Option> options, Duration worked) {
         long limit = Terms.timeLimit(Option.collect(options.toArray(Option[]::new)));
         long held = grants.stream()
                 .mapToLong(grant -> grant.granted.elapsed())

@@ -101,8 +101,8 @@ public final class Store implements AutoCloseable {
      * @param url such as {@code redis://host}, {@code postgresql://user@host/db}, or {@code memory:} for tests
      * @param options {@link Option#requireShared}, {@link Option#lazy} and {@link Option#watchdog}
      * @return the store, which is connected unless it is lazy
-     * @throws HoldfastException with {@code HF_EAGENT} if the agent cannot start, {@code HF_EINVALID} for a wrong URL,
-     *     and {@code HF_EUNREACHABLE} or {@code HF_EREFUSED} if the server does not answer or refuses. A
+     * @throws HoldfastException with {@code HF_EAGENT} if the agent cannot start or is too old, {@code HF_EINVALID} for
+     *     a wrong URL, and {@code HF_EUNREACHABLE} or {@code HF_EREFUSED} if the server does not answer or refuses. A
      *     lazy store reports these at its first use
      */
     public static Store open(String url, Option... options) {
@@ -115,24 +115,18 @@ public final class Store implements AutoCloseable {
      * connected tries once to do so, and throws if that fails.
      *
      * @return the store's URL, without a password
-     * @throws HoldfastException with {@code HF_EUNSUPPORTED} if the agent is too old to tell
      */
     public String url() {
-        Reply greeting = agents.requireGreeting();
-        if (!greeting.has("url")) throw HoldfastException.oldAgent("the store's URL");
-        return greeting.text("url");
+        return agents.requireGreeting().text("url");
     }
 
     /**
      * Tells whether the locks exclude other machines. It connects a lazy store, as {@link #url} does.
      *
      * @return false for {@code memory:} and SQLite
-     * @throws HoldfastException with {@code HF_EUNSUPPORTED} if the agent is too old to tell
      */
     public boolean isShared() {
-        Reply greeting = agents.requireGreeting();
-        if (!greeting.has("shared")) throw HoldfastException.oldAgent("telling whether the store is shared");
-        return greeting.number("shared") != 0;
+        return agents.requireGreeting().number("shared") != 0;
     }
 
     /**
@@ -298,8 +292,8 @@ public final class Store implements AutoCloseable {
      * most 10 s for other locks by default. Holdfast cannot see a transaction that you commit yourself, so commit such
      * a transaction inside the work.
      *
-     * <p>For work that writes to a database, this call is superseded by {@link Transactions#once}, whose mark commits
-     * together with the writes. It keeps working, and is still the call for all other work.
+     * <p>For work that writes to a database, prefer {@link Transactions#once}, whose mark commits together with the
+     * writes. This call is for all other work.
      *
      * <p>Work that has written nothing in the open transaction, such as a payment through a gateway, is marked at once,
      * so a rollback does not cause a second payment. While a mark waits for the commit, the thread gets
@@ -351,7 +345,7 @@ public final class Store implements AutoCloseable {
      * @return the holders of a moment ago, without the waiters. The list is empty if the name is free
      */
     public List<Holder> holders(String name) {
-        Reply reply = ask("listing the holders of a name", Map.of("op", "holders", "names", List.of(name)));
+        Reply reply = ask(Map.of("op", "holders", "names", List.of(name)));
         List<Map<String, Object>> entries = reply.list("holders");
         return entries.stream().map(Reply::new).map(Holder::of).toList();
     }
@@ -374,7 +368,7 @@ public final class Store implements AutoCloseable {
         try {
             for (Holder holder : holders) {
                 Map<String, Object> request = Map.of("op", "break", "names", List.of(name), "claim", holder.claim());
-                removed += ask("removing a holder by force", request).number("removed");
+                removed += ask(request).number("removed");
             }
         } finally {
             breaking.remove(name);
@@ -382,11 +376,8 @@ public final class Store implements AutoCloseable {
         return (int) removed;
     }
 
-    /** Sends a request whose op is also the name of the feature that it needs. */
-    Reply ask(String purpose, Map<String, Object> request) {
-        Agent live = Interrupts.outlast(agents::greeted);
-        live.require((String) request.get("op"), purpose);
-        Reply reply = live.call(request).join();
+    Reply ask(Map<String, Object> request) {
+        Reply reply = Interrupts.outlast(agents::greeted).call(request).join();
         reply.requireOk("");
         return reply;
     }

@@ -26,8 +26,7 @@ public abstract class Transaction {
      * ends, so long work should give up.
      *
      * <p>Work that returns after this future has completed may have stopped early. So it is rolled back, and the call
-     * fails with {@link HoldfastException.Retry}. Work that never calls this method can commit after a loss. With
-     * {@code HOLDFAST_COMMIT_AFTER_LOSS=1} in the environment, all work that returns can commit.
+     * fails with {@link HoldfastException.Retry}. Work that never calls this method can commit after a loss.
      *
      * @return a future that never completes if no lock is lost
      */

@@ -7,7 +7,6 @@ import static holdfast.Support.assertCode;
 import static holdfast.Support.start;
 import static holdfast.Support.until;
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -35,13 +34,11 @@ import tools.jackson.databind.JsonNode;
 
 /**
  * The metrics and the log. Other tests would use up the process's prefixes and lines, so the name of the class keeps it
- * out of a scan of the package. tests/clients/test_java.py selects it, and also runs it with a released agent.
+ * out of a scan of the package. tests/clients/test_java.py selects it.
  */
 @Timeout(120)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class MetricsInOwnJvm {
-    static final boolean HAS_STATS = !Boolean.getBoolean("released");
-
     final LogLines log = new LogLines();
     final List<ProcessHandle> earlier = ProcessHandle.current().children().toList();
     Store store = Store.open("memory:", Option.lazy());
@@ -171,15 +168,14 @@ class MetricsInOwnJvm {
         assertEquals(before + 1, HoldfastMetrics.ofProcess().value("holdfast_client_released_total"));
         assertEquals(0, value("agents_down"));
         assertTrue(AgentWatch.OF_PROCESS.isEmpty());
-        if (HAS_STATS) until(() -> value("requests_total", "release") == 1);
-        else assertFalse(store.metrics().toString().contains("client_request"));
+        until(() -> value("requests_total", "release") == 1);
     }
 
     @Test
     void theCountersOutliveAKilledAgent() throws Exception {
         store = Store.open("memory:", Option.watchdog(Duration.ofSeconds(3)));
         Grant grant = store.lock("a:\n1");
-        if (HAS_STATS) until(() -> value("requests_total", "attempt") == 1);
+        until(() -> value("requests_total", "attempt") == 1);
         agents().get(0).destroyForcibly();
         grant.lost().get();
         assertEquals(1, value("agents_down"));
@@ -190,7 +186,7 @@ class MetricsInOwnJvm {
         assertEquals(1, value("agent_restarts_total"));
         assertEquals(1, value("lost_total"));
         assertEquals(0, value("held"));
-        if (HAS_STATS) assertEquals(2, value("requests_total", "attempt"));
+        assertEquals(2, value("requests_total", "attempt"));
         for (String text : List.of("has died (signal 9)", "WARNING the lock \"a:\\x0a1\" was lost", "is back")) {
             assertEquals(1, log.with(text).size(), text);
         }

@@ -201,8 +201,7 @@ class ThreadLockTest {
         };
         fair.lock();
         FutureTask<Integer> first = Support.start(turn);
-        until(() ->
-                store.ask("", Map.of("op", "holders", "names", List.of(name))).number("waiters") == 1);
+        until(() -> store.ask(Map.of("op", "holders", "names", List.of(name))).number("waiters") == 1);
         fair.unlock();
         assertEquals(2, turn.call());
         assertEquals(1, first.get());

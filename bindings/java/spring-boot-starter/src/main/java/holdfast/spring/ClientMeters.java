@@ -6,17 +6,14 @@ import holdfast.MetricsBridge;
 import holdfast.MetricsBridge.Series;
 import io.micrometer.core.instrument.FunctionCounter;
 import io.micrometer.core.instrument.Gauge;
-import io.micrometer.core.instrument.Meter;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Tag;
 import io.micrometer.core.instrument.Timer;
 import io.micrometer.core.instrument.binder.MeterBinder;
 import java.time.Duration;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongConsumer;
@@ -45,45 +42,40 @@ final class ClientMeters implements MeterBinder, DisposableBean {
 
     private static final class Binding implements MetricsBridge.Listener {
         private final MeterRegistry registry;
-        private final Map<String, Registered> meters = new HashMap<>();
-
         /** A meter has only a weak reference to its series. */
-        private record Registered(Series series, Meter meter) {}
+        private final Map<String, Series> registered = new HashMap<>();
 
         Binding(MeterRegistry registry) {
             this.registry = registry;
         }
 
-        /** A series goes only if the agent of a lazy store turns out to be too old for it. */
         @Override
         public synchronized void updateSeries() {
-            Set<String> gone = new HashSet<>(meters.keySet());
             for (Series series : MetricsBridge.series()) {
-                String id = series.name() + series.labels();
-                gone.remove(id);
-                meters.computeIfAbsent(id, absent -> new Registered(series, register(series)));
+                registered.computeIfAbsent(series.name() + series.labels(), absent -> register(series));
             }
-            for (String id : gone) registry.remove(meters.remove(id).meter);
         }
 
-        private Meter register(Series series) {
+        private Series register(Series series) {
             String name = meterName(series.name());
             String unit = series.name().endsWith(SECONDS) ? "seconds" : null;
             List<Tag> tags = series.labels().entrySet().stream()
                     .map(label -> Tag.of(label.getKey(), label.getValue()))
                     .toList();
             if (series.type() == HoldfastMetrics.Type.GAUGE) {
-                return Gauge.builder(name, series, MetricsBridge::read)
+                Gauge.builder(name, series, MetricsBridge::read)
+                        .description(series.help())
+                        .baseUnit(unit)
+                        .tags(tags)
+                        .register(registry);
+            } else {
+                FunctionCounter.builder(name, series, MetricsBridge::read)
                         .description(series.help())
                         .baseUnit(unit)
                         .tags(tags)
                         .register(registry);
             }
-            return FunctionCounter.builder(name, series, MetricsBridge::read)
-                    .description(series.help())
-                    .baseUnit(unit)
-                    .tags(tags)
-                    .register(registry);
+            return series;
         }
 
         /** Micrometer has no meter that reads its buckets from elsewhere, so a timer gets each time. */

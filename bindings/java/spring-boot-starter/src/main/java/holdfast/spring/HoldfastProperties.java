@@ -28,7 +28,7 @@ public class HoldfastProperties {
 
     /**
      * Whether to refuse a call from the same bean, to guard each transaction under a lock, and to keep a lock until its
-     * transaction ends. Turn it on: the mode without it is superseded, and only gives each such place one warning.
+     * transaction ends. Turn it on: without it, each such place only gets one warning.
      */
     private boolean strict;
 

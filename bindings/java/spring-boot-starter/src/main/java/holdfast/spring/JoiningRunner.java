@@ -84,14 +84,11 @@ record JoiningRunner(
         List<Grant> grants = join(call);
         LockContext context = new LockContext(call.names, manager(), null, () -> HeldLocks.lossOf(grants));
         long beganNanos = System.nanoTime();
-        boolean hasReturned = false;
         try {
-            Object result = call.runMethod(context);
-            hasReturned = true;
-            return result;
+            return call.runMethod(context);
         } finally {
             Duration worked = Duration.ofNanos(System.nanoTime() - beganNanos);
-            if (context.hasShownLoss()) locks.afterLoss(name(), grants, settings.lockOptions, worked, hasReturned);
+            if (context.hasShownLoss()) locks.afterLoss(name(), grants, settings.lockOptions, worked);
         }
     }
 
