@@ -44,7 +44,7 @@ func (s *Store) keepAsking(ctx context.Context, req request, called time.Time) r
 		if err != nil {
 			return reply{err: err}
 		}
-		if req.Op == "once" && req.Every != nil && a.has("age") {
+		if req.Op == "once" && req.Every != nil {
 			req.Age = time.Since(called).Milliseconds()
 		}
 		began := time.Now()
@@ -73,9 +73,6 @@ func checkNames(names []string) error {
 func (s *Store) acquireThrough(ctx context.Context, a *agent, req request) reply {
 	if !req.Unattended {
 		return s.waitForGrant(ctx, a, req)
-	}
-	if !a.has("keep") {
-		return reply{err: errOldAgent("Unattended")}
 	}
 	req.Unattended = false
 	r := s.waitForGrant(ctx, a, req)
@@ -160,7 +157,7 @@ func (g *Grant) begin(r reply) reply {
 // giveUp withdraws a wait whose context has ended, and returns the call's error. If the store has failed until the
 // deadline, the error also has that failure. For a busy lock it is the context's own, which callers compare with ==.
 func (g *Grant) giveUp(ctx context.Context) error {
-	if ctx.Err() == context.Canceled || !g.agent.has("cause") {
+	if ctx.Err() == context.Canceled {
 		g.release(request{})
 		return ctx.Err()
 	}

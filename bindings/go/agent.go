@@ -4,6 +4,7 @@ package holdfast
 
 import (
 	"encoding/json"
+	"errors"
 	"io"
 	"os"
 	"os/exec"
@@ -16,6 +17,8 @@ const helloPatience = time.Minute
 
 // pipeRoom is how many bytes an empty pipe takes without blocking, on any system.
 const pipeRoom = 512
+
+var errAgentTooOld = errors.New("too old; install the command holdfast of this client's release")
 
 // An agent is one process of "holdfast serve", which docs/internals/protocol.md describes. It has a goroutine that
 // writes the requests, one that reads the replies, and the timer of heartbeat.go. None of them runs the application's
@@ -84,7 +87,7 @@ func startAgent(cmd *exec.Cmd, hello request, m *meter) (*agent, error) {
 	return a, nil
 }
 
-// greet asks the agent to open the store. If that fails, or if the store is not as required, the connection ends.
+// greet asks the agent to open the store. If that fails, or if either is not as required, the connection ends.
 func (a *agent) greet(hello request) {
 	mustBeShared := hello.RequireShared
 	hello.RequireShared = false
@@ -92,8 +95,12 @@ func (a *agent) greet(hello request) {
 	defer a.mu.Unlock()
 	a.timer = time.AfterFunc(helloPatience, a.tick)
 	a.send(hello, func(r reply) {
-		if r.err == nil && mustBeShared {
-			r.err = checkShared(r)
+		if (r.err == nil || isOutage(r.err)) && !slices.Contains(r.Features, "stats") {
+			r.err = fail("HF_EAGENT", "the agent %s is %w", a.path, errAgentTooOld)
+		}
+		if r.err == nil && mustBeShared && r.Shared == 0 {
+			r.err = fail("HF_EUNSUPPORTED", "the store %s excludes no other machine, but a shared store is required; "+
+				"name a server in the URL or in HOLDFAST_STORE", r.URL)
 		}
 		if r.err == nil && r.Pin != "" {
 			a.pin, r.err = openPin(r.Pin)
@@ -116,9 +123,6 @@ func openPin(path string) (*os.File, error) {
 	}
 	return pin, nil
 }
-
-// has reports whether the agent, which must be ready, knows an addition to the protocol.
-func (a *agent) has(feature string) bool { return slices.Contains(a.greeting.Features, feature) }
 
 // send runs under mu, and returns the request's id. It calls done exactly once.
 func (a *agent) send(req request, done func(reply)) int64 {

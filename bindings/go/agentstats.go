@@ -37,11 +37,6 @@ func (a *agent) reportGreeting() {
 	if a.greeting.err != nil {
 		return
 	}
-	if a.has("stats") {
-		a.meter.count(agentsWithStats)
-	} else {
-		a.meter.count(agentsWithoutStats)
-	}
 	openMeters.Store(a.meter, true)
 	if dead := a.meter.agent.Swap(a); dead != nil {
 		a.meter.count(agentRestarts)
@@ -67,9 +62,7 @@ func (a *agent) reportExit(how string) {
 
 // reportClose runs under mu, before the connection ends. The reader takes the last stats while the agent exits.
 func (a *agent) reportClose() {
-	if a.has("stats") {
-		a.send(request{Op: "stats"}, func(reply) {})
-	}
+	a.send(request{Op: "stats"}, func(reply) {})
 	a.meter.agent.Store(nil)
 	openMeters.Delete(a.meter)
 }
@@ -87,20 +80,16 @@ func (a *agent) takeStats(stats agentStats) {
 }
 
 // askForStats returns a channel that is closed at the answer. Scrapes share a request that is still open, so that none
-// pile up behind a stopped agent. An agent without stats gets a ping, which shows whether it answers.
+// pile up behind a stopped agent.
 func (a *agent) askForStats() <-chan struct{} {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.openScrape != nil {
 		return a.openScrape
 	}
-	req := request{Op: "ping"}
-	if a.has("stats") {
-		req.Op = "stats"
-	}
 	answered := make(chan struct{})
 	a.openScrape = answered
-	a.send(req, func(reply) {
+	a.send(request{Op: "stats"}, func(reply) {
 		a.openScrape = nil
 		close(answered)
 	})

@@ -59,8 +59,9 @@ var (
 	// ErrExhausted means that memory, disk space or descriptors have run out, or that the program holds more locks than
 	// the agent can renew. Read the text, and run "holdfast doctor".
 	ErrExhausted = fail("HF_EEXHAUSTED", "a resource is exhausted")
-	// ErrAgent means that the agent cannot be started, hangs or has died. If it cannot be started, put the command
-	// holdfast on the PATH, or name it in $HOLDFAST_AGENT. In the other cases, the next call starts a new agent.
+	// ErrAgent means that the agent cannot be started, is too old, hangs or has died. In the first two cases, put the
+	// command holdfast of this client's release on the PATH, or name it in $HOLDFAST_AGENT. In the others, the next
+	// call starts a new agent.
 	ErrAgent = fail("HF_EAGENT", "the agent is missing or has ended")
 )
 
@@ -76,9 +77,9 @@ var (
 	// ErrTransaction means that a transaction was used wrongly, as when the work commits by itself, or that the
 	// database lacks the schema of [InstallGuards]. The text says what to do.
 	ErrTransaction = fail("HF_ETRANSACTION", "the transaction cannot be guarded, or has ended too early")
-	// ErrUnsupported means that the store lacks a feature, that the agent is too old for a feature, or that
-	// [RequireShared] has refused a local store. The text says which.
-	ErrUnsupported = fail("HF_EUNSUPPORTED", "the store, the agent or the kind of lock cannot do this")
+	// ErrUnsupported means that the store lacks a feature, or that [RequireShared] has refused a local store. The text
+	// says which.
+	ErrUnsupported = fail("HF_EUNSUPPORTED", "the store or the kind of lock cannot do this")
 )
 
 // ErrCommitUnknown means that [Transact] has sent the commit, but has not learned whether it succeeded, as when the
@@ -100,10 +101,6 @@ func errNoAnswer(ctx context.Context, task string) error {
 		return ctx.Err()
 	}
 	return fail("HF_EUNREACHABLE", "cannot %s, because the store has not answered: %w", task, ctx.Err())
-}
-
-func errOldAgent(feature string) error {
-	return fail("HF_EUNSUPPORTED", "the agent is too old for %s; install a newer holdfast", feature)
 }
 
 // Error returns the text, which begins with "holdfast: ".

@@ -30,15 +30,7 @@ var requestSeries = []series{{"attempt", attemptRequests}, {"release", releaseRe
 
 func (m *meter) snapshot(agents agentGauges) Snapshot {
 	families := append(m.ownFamilies(agents), m.prefixFamilies()...)
-	hasStats := m.read(agentsWithStats) > 0 || m.read(agentsWithoutStats) == 0
-	if hasStats {
-		families = append(families, m.agentFamilies(agents)...)
-	}
-	if hasStats || m.read(requestErrors) > 0 { // a failed open counts with any agent
-		failures := counter("request_errors", "Requests to the store that failed.", m.single(requestErrors))
-		families = append(families, failures)
-	}
-	return Snapshot{families}
+	return Snapshot{append(families, m.agentFamilies(agents)...)}
 }
 
 func (m *meter) ownFamilies(agents agentGauges) []MetricFamily {
@@ -78,6 +70,7 @@ func (m *meter) agentFamilies(agents agentGauges) []MetricFamily {
 			m.labelled("operation", 0, requestSeries)),
 		counter("unrecorded", "Runs and successes of jobs that could not be recorded.", m.single(unrecordedRuns)),
 		counter("notifications", "Notifications received from the store.", m.single(notifications)),
+		counter("request_errors", "Requests to the store that failed.", m.single(requestErrors)),
 	}
 }
 

@@ -73,9 +73,6 @@ func (g *Grant) Extend(ctx context.Context, d time.Duration) error {
 	if d <= 0 {
 		return fail("HF_EINVALID", "Extend needs a time above 0, but got %v", d)
 	}
-	if !g.agent.has("extend") {
-		return errOldAgent("Extend")
-	}
 	return g.prolong(ctx, request{Op: "extend", Lease: millis(d)})
 }
 
@@ -162,11 +159,11 @@ func (g *Grant) askForDeadline(req request) <-chan error {
 	return outcome
 }
 
-// complete marks the work as done, and releases. If the store fails to take the mark, a newer agent goes on trying for
+// complete marks the work as done, and releases. If the store fails to take the mark, the agent goes on trying for
 // the time of patience before it answers.
 func (g *Grant) complete(stored []byte, patience time.Duration) error {
 	req := request{Result: pointer(hex.EncodeToString(fitIntoStore(stored)))}
-	if patience > 0 && g.agent.has("releaseWait") {
+	if patience > 0 {
 		req.Wait = pointer(millis(patience))
 	}
 	return <-g.release(req)

@@ -14,8 +14,7 @@ type Info struct {
 	Shared bool   // whether the store excludes other machines, which SQLite and "memory:" do not
 }
 
-// Info returns which store [Open] has connected to, which is useful after an empty URL. It sends no request. Its only
-// error is [ErrUnsupported], from an agent that is too old to tell.
+// Info returns which store [Open] has connected to, which is useful after an empty URL. It sends no request.
 //
 // A [Lazy] store that has never connected does not know yet. Info then tries once to connect, and returns the error of
 // that attempt if it fails.
@@ -25,32 +24,17 @@ func (s *Store) Info() (Info, error) {
 			return Info{}, err
 		}
 	}
-	return infoOf(*s.greeting.Load())
+	greeting := s.greeting.Load()
+	return Info{URL: greeting.URL, Shared: greeting.Shared != 0}, nil
 }
 
 // String returns the store's URL without a password, for a log. A [Lazy] store shows its URL once it has connected.
 func (s *Store) String() string {
 	greeting := s.greeting.Load()
-	if greeting == nil || greeting.URL == "" {
+	if greeting == nil {
 		return "holdfast store"
 	}
 	return "holdfast store " + greeting.URL
-}
-
-func infoOf(greeting reply) (Info, error) {
-	if greeting.Shared == nil {
-		return Info{}, errOldAgent("Info and RequireShared")
-	}
-	return Info{URL: greeting.URL, Shared: *greeting.Shared != 0}, nil
-}
-
-func checkShared(greeting reply) error {
-	info, err := infoOf(greeting)
-	if err != nil || info.Shared {
-		return err
-	}
-	return fail("HF_EUNSUPPORTED", "the store %s excludes no other machine, but a shared store is required; "+
-		"name a server in the URL or in HOLDFAST_STORE", info.URL)
 }
 
 // A Holder is the owner of a grant, as the store knows it. What the store does not know is the zero value. Another
@@ -58,7 +42,7 @@ func checkShared(greeting reply) error {
 type Holder struct {
 	Mode    string // "exclusive", "shared" for a reader, or "counted" for a semaphore
 	Host    string
-	Program string        // for a client in Go, Node or Java, this is its agent
+	Program string
 	PID     int           // of that program
 	Note    string        // see [Note]
 	Since   time.Time     // when the holder asked for the lock, by its own clock
@@ -78,9 +62,6 @@ func (s *Store) Holders(ctx context.Context, name string) (holders []Holder, wai
 	a, err := s.liveAgent(ctx)
 	if err != nil {
 		return nil, 0, err
-	}
-	if !a.has("holders") {
-		return nil, 0, errOldAgent("Holders")
 	}
 	select {
 	case r := <-a.ask(request{Op: "holders", Names: []string{name}}):

@@ -70,22 +70,22 @@ func TestNoVerbPrintsAPassword(t *testing.T) {
 	}
 }
 
-// The agent of an earlier release lists no features.
-func TestNewCallsAskForANewerAgent(t *testing.T) {
+func TestAnAgentWithoutStatsIsRefusedForGood(t *testing.T) {
 	skipOnWindows(t, "Windows has no sh")
 	script := filepath.Join(t.TempDir(), "agent")
-	filter := ` | sed -u -E 's/"(features|shared|url)":/"no\1":/g'`
-	expect(t, os.WriteFile(script, []byte("'"+strings.Join(agentCommand(), "' '")+"'"+filter), 0o600), nil)
-	t.Setenv("HOLDFAST_AGENT", "sh "+script)
-	s := openAt(t, "memory:")
-	g := must(s.Lock(ctx, "a"))
-	_, _, errOfHolders := s.Holders(ctx, "a")
-	for _, err := range []error{errOfHolders, errOf(s.Info()), g.Extend(ctx, time.Hour),
-		errOf(s.Lock(ctx, "b", Lease(time.Hour), Unattended())), errOf(Open(ctx, "memory:", RequireShared()))} {
-		expect(t, err, ErrUnsupported)
+	command := "#!/bin/sh\n'" + strings.Join(agentCommand(), "' '") + `' | sed -u 's/"stats"/"other"/'`
+	expect(t, os.WriteFile(script, []byte(command), 0o700), nil)
+	down := startProxy(t, "tcp", "")
+	down.setDown(true)
+	t.Setenv("HOLDFAST_AGENT", script)
+	for _, url := range []string{"memory:", down.url} {
+		lazy := openAt(t, url, Lazy())
+		lead := lazy.Lead(within(t, patience), "a", func(context.Context, *Grant) error { return nil })
+		for _, err := range []error{errOf(Open(ctx, url)), errOf(lazy.Lock(ctx, "a", Wait(patience))), lead} {
+			expect(t, err, ErrAgent)
+			if text := err.Error(); !strings.Contains(text, script) || !strings.Contains(text, "client's release") {
+				t.Errorf("got %v", err)
+			}
+		}
 	}
-	expect(t, errOf(s.Lock(within(t, 50*time.Millisecond), "a")), context.DeadlineExceeded)
-	must(s.Once(ctx, "job", returning("done")))
-	expect(t, g.Unlock(), nil)
-	expect(t, s.Shutdown(within(t, patience)), nil)
 }

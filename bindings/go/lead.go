@@ -31,7 +31,7 @@ const standbyPause = time.Second
 //
 // Lead outlasts failures of the store and the agent, and tries again each second. It logs each loss, and each failure
 // that differs from the one before, as a warning to [slog.Default]. It gives up only after [ErrInvalid], [ErrConflict]
-// or [ErrUnsupported].
+// or [ErrUnsupported], and if the agent is too old.
 //
 // The options are those of [Store.Lock], except for [Wait].
 func (s *Store) Lead(ctx context.Context, name string, work func(context.Context, *Grant) error,
@@ -80,8 +80,8 @@ func (s *Store) standBy(ctx context.Context, name string, options []Option) (*Gr
 }
 
 func isPermanent(err error) bool {
-	return slices.ContainsFunc([]error{ErrInvalid, ErrConflict, ErrUnsupported}, func(permanent error) bool {
-		return errors.Is(err, permanent)
+	return slices.ContainsFunc([]error{ErrInvalid, ErrConflict, ErrUnsupported, errAgentTooOld}, func(kind error) bool {
+		return errors.Is(err, kind)
 	})
 }
 

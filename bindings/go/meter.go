@@ -31,8 +31,6 @@ const (
 	transactionsFailed
 	takeOvers
 	agentRestarts
-	agentsWithStats
-	agentsWithoutStats
 	leasesRenewed
 	attemptRequests
 	releaseRequests

@@ -13,7 +13,7 @@ import (
 // transactions that had no store. docs/reference/metrics.md describes them.
 //
 // It starts no agent, and sends nothing to a store. It waits at most 1 s for the figures that only the agents know, and
-// then uses their last answers. With an agent of 0.7.0 or earlier, those figures are absent.
+// then uses their last answers.
 //
 // If a context's deadline ends the wait for a store's lock, the acquire counts as busy, or as failed during an outage.
 // Take-overs are counted and logged only on MySQL. PostgreSQL reports them in its own log, and as a notice that only

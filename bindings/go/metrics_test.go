@@ -138,19 +138,6 @@ func TestMetricsOfALazyStoreInAnOutage(t *testing.T) {
 	expectFigures(t, s.Metrics(), figures{"acquires_total acquired": 1, "agent_restarts_total": 0})
 }
 
-// tests/clients/test_go.py also runs this test with the agent of a release.
-func TestMetricsHaveWhatTheAgentCanTell(t *testing.T) {
-	s, expect := open(t)
-	expect(must(s.Lock(ctx, "a")).Unlock(), nil)
-	awaitFigure(t, s, "agents_down", 0)
-	expectFigures(t, s.Metrics(), figures{"acquires_total acquired": 1, "released_total": 1})
-	for _, name := range []string{"renewed_total", "request_errors_total", "linger_seconds"} {
-		if _, ok := s.Metrics().Value(metricPrefix + name); ok != s.agent.has("stats") {
-			t.Errorf("%s is present: %v, with the features %q", name, ok, s.agent.greeting.Features)
-		}
-	}
-}
-
 func TestMetricsHaveEachFamilyOfTheLibrary(t *testing.T) {
 	source, text := string(readFromCheckout(t, "src/core/api/metrics.c")), Metrics().String()
 	families := regexp.MustCompile(`put_\w+\(&?out, "(\w+)",[^;]*"([A-Z][^"]+\.)"\);`).FindAllStringSubmatch(source, -1)

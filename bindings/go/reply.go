@@ -29,7 +29,7 @@ type reply struct {
 	Pin      string        `json:"pin"`
 	Features []string      `json:"features"`
 	URL      string        `json:"url"`
-	Shared   *int          `json:"shared"`
+	Shared   int           `json:"shared"`
 	Holders  []holderReply `json:"holders"`
 	Waiters  int           `json:"waiters"`
 	Attempts *int64        `json:"attempts"` // only the reply to "stats" has it

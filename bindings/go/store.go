@@ -32,7 +32,7 @@ type Store struct {
 // other machine. The context limits only this call. End the store with [Store.Shutdown] or [Store.Close].
 //
 // The options are [RequireShared], [Lazy] and [Watchdog]. The usual errors are [ErrAgent] if the command holdfast is
-// missing, [ErrInvalid] for a wrong URL, [ErrUnreachable], and [ErrRefused] for a wrong password.
+// missing or too old, [ErrInvalid] for a wrong URL, [ErrUnreachable], and [ErrRefused] for a wrong password.
 func Open(ctx context.Context, url string, options ...Option) (*Store, error) {
 	if ctx.Err() != nil {
 		return nil, ctx.Err()

@@ -184,9 +184,6 @@ func runInPeriod[T any](ctx context.Context, p plan, db Database[T], work stored
 		return outcome{wasBusy: outcomeOfWait(r.err) == acquiresBusy}, r.err
 	}
 	defer r.grant.Unlock()
-	if r.Key == "" || r.Keep == 0 {
-		return outcome{}, fail("HF_EUNSUPPORTED", "the agent is too old for Every in a transaction; upgrade holdfast")
-	}
 	p.key, p.keep, p.grants = r.Key, p.keepInPeriod(r), []*Grant{r.grant}
 	p.mutex.spend(time.Since(began))
 	out, err := runLocked(ctx, p, db, work)
@@ -198,9 +195,9 @@ func runInPeriod[T any](ctx context.Context, p plan, db Database[T], work stored
 }
 
 // confirmPeriod asks the database about a period that the store has as done, since the store's mark may stem from
-// another database or a plain Once. If the period is over or the agent is old, the reply has no key to ask for.
+// another database or a plain Once. If the period is over, the reply has no key to ask for.
 func confirmPeriod[T any](ctx context.Context, p plan, db Database[T], done reply) (outcome, error) {
-	if done.Key == "" || done.Keep == 0 {
+	if done.Key == "" {
 		stored, err := done.storedResult()
 		return outcome{stored: stored, wasDone: true}, err
 	}

@@ -47,13 +47,6 @@ def test_go_manual_quotes_tested_code(page):
         assert any(block in source.read_text() for source in sources), block
 
 
-@slow
-def test_go_metrics_with_a_released_agent(run, monkeypatch):
-    release = subprocess.check_output([ROOT / "tests/compat/released/build-release", "43d2f4c7"], text=True).strip()
-    monkeypatch.setenv("HOLDFAST_AGENT", f"{release}/build/cli/holdfast")
-    run("go", "test", "-count=1", "-run=WhatTheAgentCanTell|EachOutcome|Logged", cwd=CLIENT)
-
-
 def test_go_first_lock_waits_for_a_rival(run, server):
     run("go", "build", "-o", CLIENTS / "go-first", "./first", cwd=CLIENT / "examples")
     check_first_lock([CLIENTS / "go-first"], server("sqlite"))
