@@ -121,7 +121,7 @@ func (t *transaction[T]) runWork(ctx context.Context, work storedWork[T]) (store
 		return nil, fail("HF_EINVALID", "with Every a result has at most 64 KiB, but this one has %d bytes; "+
 			"the work was rolled back", len(stored))
 	}
-	if ctx.Err() == nil && mayHaveGivenUp(ctx) && !commitsAfterLoss() {
+	if ctx.Err() == nil && mayHaveGivenUp(ctx) {
 		return nil, errAfterLoss(t.plan, began)
 	}
 	return stored, ctx.Err()

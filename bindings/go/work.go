@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // Lost returns a channel that is closed if a lock of [Transact] is lost. Pass the context of the work.
@@ -16,7 +17,6 @@ import (
 // Use the channel to stop early, or to stop effects outside the database. Holdfast cannot see whether the work has
 // stopped. So after a loss, work that has called Lost is rolled back, and if it returns nil, Transact reports
 // [ErrRetry]. Work that has never called Lost can still commit, because the guard makes later holders wait for it.
-// With HOLDFAST_COMMIT_AFTER_LOSS=1 in the environment, all work that returns nil can commit.
 //
 // The channel is nil, and so never ready, for any other context.
 func Lost(ctx context.Context) <-chan struct{} {
@@ -86,6 +86,19 @@ func mayHaveGivenUp(ctx context.Context) bool {
 	default:
 		return false
 	}
+}
+
+// errAfterLoss is the error for work that may have stopped at the loss of its lock.
+func errAfterLoss(p plan, workBegan time.Time) error {
+	advice := "repeat it, or pass Retries"
+	for _, limit := range []time.Duration{duration(p.mutex.Lease), duration(p.mutex.MaxHold)} {
+		// A loss is signalled before the limit. Work that has mostly waited for its guard needs no more time.
+		if limit > 0 && time.Since(p.lockedAt) >= limit/5*4 && time.Since(workBegan) >= limit/2 {
+			advice = "the work has used up its Lease or MaxHold, so give it more time"
+		}
+	}
+	return fail("HF_RETRY", "a lock was lost, and the work may have stopped early, since it watches Lost; "+
+		"the transaction was rolled back: %s", advice)
 }
 
 // callWork calls the application's work. Its frame on the stack shows that the goroutine is inside a transaction.

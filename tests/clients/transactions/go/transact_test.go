@@ -130,7 +130,7 @@ func TestWorkThatHasSeenALossIsRolledBack(t *testing.T) {
 	})
 }
 
-func TestWorkThatOutlastsItsLimitIsRepeatedAndCommitsOnlyByTheOlderRule(t *testing.T) {
+func TestWorkThatOutlastsItsLimitIsRepeatedAndNeverCommits(t *testing.T) {
 	onPostgres(t, func(t trial) {
 		runs, db := 0, t.database()
 		call := func(limit holdfast.Option) error {
@@ -143,11 +143,9 @@ func TestWorkThatOutlastsItsLimitIsRepeatedAndCommitsOnlyByTheOlderRule(t *testi
 		}
 		t.expect(call(holdfast.MaxHold(time.Second)), holdfast.ErrRetry)
 		t.expect(call(holdfast.Lease(time.Second)), holdfast.ErrRetry)
-		t.Setenv("HOLDFAST_COMMIT_AFTER_LOSS", "1")
-		t.expect(call(holdfast.MaxHold(time.Second)), nil)
-		t.expectBalance(1)
-		if runs != 3+3+1 {
-			t.Fatalf("three calls have run the work %d times", runs)
+		t.expectBalance(0)
+		if runs != 3+3 {
+			t.Fatalf("two calls have run the work %d times", runs)
 		}
 	})
 }
