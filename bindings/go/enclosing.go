@@ -44,7 +44,7 @@ func (e *enclosing) hasBegun(tx Tx) bool { return e != nil && e.identity == tx.i
 
 // revokesIn reports whether this Transact, which may be nil, ends the permissions on the connection of tx.
 func (e *enclosing) revokesIn(ctx context.Context, tx Tx) (bool, error) {
-	if e == nil || e.mysql == nil || e.mysql.isOutdated {
+	if e == nil || e.mysql == nil {
 		return false, nil
 	}
 	if e.hasBegun(tx) {

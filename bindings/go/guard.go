@@ -36,7 +36,9 @@ func (g *Grant) Guard(ctx context.Context, tx Tx) (err error) {
 		}
 	}
 	if asksToEndSilent(err) {
-		tx.endSilent(ctx, g, stamps)
+		if failure := tx.endSilent(ctx, g, stamps); isMissingOrDenied(failure) { // no retry would ever pass
+			err = failure
+		}
 	}
 	if err != nil && tx.rollback != nil {
 		_ = tx.rollback()
@@ -53,9 +55,5 @@ func (tx Tx) join(ctx context.Context, stamp string) error {
 	if !tx.mysql {
 		return tx.exec(ctx, "SELECT holdfast_join("+arguments+")")
 	}
-	err := tx.exec(ctx, "CALL holdfast_join_v2("+arguments+", false)")
-	if isMissingRoutine(err) {
-		return tx.exec(ctx, "CALL holdfast_join("+arguments+")")
-	}
-	return err
+	return tx.exec(ctx, "CALL holdfast_join_v2("+arguments+", false)")
 }

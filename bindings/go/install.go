@@ -7,7 +7,6 @@ import (
 	"embed"
 	"errors"
 	"fmt"
-	"log/slog"
 	"regexp"
 	"strings"
 	"time"
@@ -33,23 +32,25 @@ func withoutNotice(file string) string {
 
 var createdName = regexp.MustCompile(`IF NOT EXISTS (holdfast_\w+)`)
 
-var mayNotCreate = regexp.MustCompile(`^Error (1044|1290)\b`)
+var mayNotCreate = regexp.MustCompile(`^(42501|25006|Error (1044|1142|1290|1792))\b`)
 
 // InstallGuards creates or upgrades the tables and routines that [Transact], [LockIn], [OnceIn] and [Grant.Guard] need.
-// It is safe at each start, and older programs keep running. The account needs the right to create tables and routines.
+// It is safe at each start. Unless the schema is current, the account needs the right to create tables and routines.
 //
-// It returns [ErrTransaction] inside a transaction, and if the schema needs a repair, as when its tables were dropped.
+// It returns [ErrTransaction] inside a transaction, if the account or the server may not make a change that is needed,
+// and if the schema needs a repair, as when its tables were dropped.
 func InstallGuards[T any](ctx context.Context, db Database[T]) error {
 	if err := db.checkExec(ctx); err != nil {
 		return err
 	}
-	defer forgetOutdated()
 	err := db.install(ctx)
 	switch {
 	case err == nil || errors.Is(err, ErrUnsupported):
 		return err
 	case needsRepair.MatchString(refusalCode(err)):
 		return fail("HF_ETRANSACTION", "%w", err)
+	case mayNotCreate.MatchString(codeOrText(err)):
+		return fail("HF_ETRANSACTION", "cannot install the guards: %w%s", err, adviceToInstall(db.Dialect))
 	}
 	return fmt.Errorf("holdfast: cannot install the guards for %s: %w", db.Dialect, err)
 }
@@ -93,21 +94,9 @@ func (db Database[T]) install(ctx context.Context) error {
 			continue
 		}
 		if err := db.Exec(ctx, statement); err != nil {
-			return unlessOnlyOlder(ctx, err, existing)
+			return err
 		}
 	}
-	return nil
-}
-
-// unlessOnlyOlder lets a program start that may not upgrade a whole, older schema of MySQL, with which the calls work.
-// Each schema ends with holdfast_check_definer. PostgreSQL's schema makes the same decision itself.
-func unlessOnlyOlder(ctx context.Context, err error, existing string) error {
-	has := func(name string) bool { return strings.Contains(existing, "<holdfast_"+name+">") }
-	if !has("guards") || !has("done") || !has("check_definer") || !mayNotCreate.MatchString(codeOrText(err)) {
-		return err
-	}
-	slog.WarnContext(ctx, "holdfast: the schema of the guards stays at an older version; "+
-		"install it as its owner, on the primary", "error", err)
 	return nil
 }
 

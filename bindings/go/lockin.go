@@ -37,8 +37,8 @@ var errEndedAfterWait = fail("HF_ETRANSACTION", "the wait has timed out, and the
 //
 // The options are [Wait], by default 10 s, and [TakeOverThrough]. If the wait ends first, LockIn returns [ErrBusy], and
 // the transaction can go on. A deadlock, or a snapshot that has missed a holder, gives [ErrRetry], which [Retries]
-// covers inside Transact. A transaction that has ended, or a schema that is too old, gives [ErrTransaction]. After any
-// failure to lock except ErrBusy and [ErrInvalid] for an argument, LockIn has rolled tx back, so that its Commit fails.
+// covers inside Transact. A transaction that has ended, or a missing routine or right, gives [ErrTransaction]. After
+// any failure to lock except ErrBusy and [ErrInvalid] for an argument, LockIn has rolled tx back, so its Commit fails.
 func LockIn(ctx context.Context, tx Tx, names []string, work func() error, options ...Option) error {
 	l, err := newTransactionLock(tx, names, options)
 	if err != nil {

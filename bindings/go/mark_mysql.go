@@ -9,31 +9,56 @@ import (
 	"fmt"
 )
 
-// openOnMySQL also gives up for a result whose hexadecimal form exceeds max_allowed_packet. The server then either
-// fails, or answers NULL.
-func (m *mark) openOnMySQL(ctx context.Context, args []any) (string, error) {
+func (m *mark) openOnMySQL(ctx context.Context, args []any) (outcome, error) {
 	const tooLarge = "Error 1301"
-	if !isText(m.key) { // holdfast_open would give the row another name
-		return "", errNoScope
-	}
 	err := m.tx.exec(ctx, fmt.Sprintf("CALL holdfast_open('%s', '-', '%s', '%s', %d, %d)", args...))
-	if isMissingRoutine(err) || serverCode(err) == tooLarge {
-		return "", errNoScope
+	if serverCode(err) == tooLarge {
+		return m.readLarge(ctx)
 	}
 	if err != nil {
-		return "", err
+		return outcome{}, err
 	}
 	m.isOpen = true
 	var answer sql.NullString
-	if err := m.tx.queryRow(ctx, "SELECT @holdfast_answer").Scan(&answer); err != nil || answer.Valid {
-		return answer.String, translate(err)
+	if err := m.tx.queryRow(ctx, "SELECT @holdfast_answer").Scan(&answer); err != nil {
+		return outcome{}, translate(err)
 	}
-	return "", errNoScope
+	if !answer.Valid {
+		return m.readLarge(ctx)
+	}
+	m.isOpen = answer.String == m.prefix()+"run"
+	return m.readOpening(ctx, answer.String)
 }
 
-func (m *mark) mysqlTryOnce() string {
-	return fmt.Sprintf("CALL holdfast_try_once(CONVERT(X'%s' USING utf8mb4), '%s', %d, %d)",
-		m.hexKey(), digest(m.req.Request), int64(m.req.Keep), int64(*m.req.Wait))
+// readLarge reads a result whose hexadecimal form exceeds max_allowed_packet, for which holdfast_open either fails or
+// answers NULL. The read locks, because the transaction's snapshot may be older than the row.
+func (m *mark) readLarge(ctx context.Context) (outcome, error) {
+	const query = "SELECT request, result FROM holdfast_done WHERE name = X'%x' LOCK IN SHARE MODE"
+	name, err := m.tx.rowName(ctx, m.key)
+	if err != nil {
+		return outcome{}, err
+	}
+	var request, stored []byte
+	if err := m.tx.queryRow(ctx, fmt.Sprintf(query, name)).Scan(&request, &stored); err != nil {
+		return outcome{}, translate(err)
+	}
+	if string(request) != digest(m.req.Request) { // so the NULL had another cause
+		return outcome{}, errUnknownAnswer("NULL")
+	}
+	return outcome{stored: stored, wasDone: true}, nil
+}
+
+// rowName returns the name of the row that holdfast_open uses for a key in UTF-8. For a key with a NUL, that is its
+// hash, unless a stored mark has the key itself.
+func (tx Tx) rowName(ctx context.Context, key string) (string, error) {
+	if isText(key) {
+		return key, nil
+	}
+	rows, err := txSender{tx}.Query(ctx, fmt.Sprintf("SELECT COUNT(*) FROM holdfast_done WHERE name = X'%x'", key))
+	if rows == "0" {
+		return hashedName(key), nil
+	}
+	return key, err
 }
 
 // closeOnMySQL sends the result in hexadecimal, because the server may convert a parameter as if it were text.
@@ -60,10 +85,8 @@ func (m *mark) closeOnMySQL(ctx context.Context, stored []byte) error {
 		return fail("HF_EINVALID", "the connection would change this large result; "+
 			"give character_set_client and character_set_connection the same value")
 	}
-	if !fitsInHex && !m.isOld {
-		if err := m.reopenAsOld(ctx); err != nil {
-			return err
-		}
+	if !fitsInHex {
+		return m.closeLarge(ctx, stored)
 	}
 	return m.closeWith(ctx, "?", stored)
 }
@@ -71,9 +94,6 @@ func (m *mark) closeOnMySQL(ctx context.Context, stored []byte) error {
 // closeWith stores the bytes that an expression in SQL gives.
 func (m *mark) closeWith(ctx context.Context, expression string, args ...any) error {
 	call := fmt.Sprintf("CALL holdfast_close('%s', '%s', HEX(%s))", m.nonce, m.hexKey(), expression)
-	if m.isOld {
-		call = fmt.Sprintf("CALL holdfast_complete(CONVERT(X'%s' USING utf8mb4), %s)", m.hexKey(), expression)
-	}
 	if err := m.tx.exec(ctx, call, args...); err != nil {
 		return err
 	}
@@ -81,15 +101,24 @@ func (m *mark) closeWith(ctx context.Context, expression string, args ...any) er
 	return nil
 }
 
-// reopenAsOld is for MariaDB, whose HEX stops at max_allowed_packet, so that only holdfast_complete can store a larger
+// closeLarge is for MariaDB, whose HEX stops at max_allowed_packet, so that only holdfast_complete can store a larger
 // result. That routine needs a mark of holdfast_try_once, which replaces only an expired one. So that one statement
 // runs at the last second of the server's clock. holdfast_complete then sets the expiry by the true time.
-func (m *mark) reopenAsOld(ctx context.Context) error {
+func (m *mark) closeLarge(ctx context.Context, stored []byte) error {
+	const reopen = "SET STATEMENT timestamp = 2147483647 FOR CALL holdfast_try_once(%s, '%s', %d, %d)"
 	if err := m.closeWith(ctx, fmt.Sprintf("X'%x'", emptyResult())); err != nil {
 		return err
 	}
-	m.isOld = true
-	return m.tx.exec(ctx, "SET STATEMENT timestamp = 2147483647 FOR "+m.mysqlTryOnce())
+	name, err := m.tx.rowName(ctx, m.key)
+	if err != nil {
+		return err
+	}
+	job := fmt.Sprintf("CONVERT(X'%x' USING utf8mb4)", name)
+	err = m.tx.exec(ctx, fmt.Sprintf(reopen, job, digest(m.req.Request), int64(m.req.Keep), int64(*m.req.Wait)))
+	if err != nil {
+		return err
+	}
+	return m.tx.exec(ctx, "CALL holdfast_complete("+job+", ?)", stored)
 }
 
 // abandon takes a scope that was not closed off MySQL's list, which no rollback resets. A Transact around this call

@@ -12,43 +12,59 @@ import (
 	"unicode/utf8"
 )
 
-// postgresName is the text whose UTF-8 the first parameter has in hexadecimal.
-const postgresName = "convert_from(decode($1, 'hex'), 'UTF8')"
+const garbledSavepoint = "holdfast_garbled"
 
 // charsetRefusal matches the server's code for text that a charset cannot hold.
 var charsetRefusal = regexp.MustCompile(`^(22021|22P05|Error (1300|1366|1977|3854|3988))$`)
 
-// markNames returns the names of the rows that OnceIn uses for a key. Nearly always that is the key alone.
+// markNames returns the name under which OnceIn marks a key, which is nearly always the key itself. It may also return
+// a garbled name, under which the key may have a stored mark.
 //
-// Earlier versions sent the key as text, so a connection in latin1 stored "é" as "Ã©". Their marks must still count,
-// and they must see ours. So on such a connection a key has two rows: the earlier name, and the one that all
-// languages share.
-func (tx Tx) markNames(ctx context.Context, key string) ([]string, error) {
-	if !strings.ContainsFunc(key, func(r rune) bool { return r == 0 || r >= utf8.RuneSelf }) {
-		return []string{key}, nil
+// Release 0.4.0 sent the key as text, so a connection in latin1 stored "é" as "Ã©". Those marks still count.
+func (tx Tx) markNames(ctx context.Context, key string) (name, garbled string, err error) {
+	if !strings.ContainsFunc(key, func(r rune) bool { return r >= utf8.RuneSelf }) {
+		return key, "", nil
 	}
-	earlier, err := tx.earlierName(ctx, key)
-	if err != nil {
-		return nil, err
+	if garbled, err = tx.garbledName(ctx, key); garbled == key || err != nil {
+		return key, "", err
 	}
-	if earlier == key && isText(key) {
-		return []string{key}, nil
+	if !isText(key) {
+		return hashedName(key), garbled, nil
 	}
-	shared, err := tx.sharedName(ctx, key)
-	if earlier == "" || err != nil {
-		return []string{shared}, err
+	if garbled == "" {
+		return key, "", nil
 	}
-	isTaken, err := tx.isEarlierName(ctx, shared)
-	if isTaken {
-		return []string{earlier}, err
+	if isTaken, err := tx.isGarbledName(ctx, key); isTaken || err != nil {
+		return garbled, "", err
 	}
-	return []string{earlier, shared}, err
+	return key, garbled, nil
 }
 
-// isEarlierName reports whether a name is the earlier name of another key in UTF-8, as "Ã©" is that of "é" in latin1.
+// readGarbled looks for a mark under a garbled name, while the key's own mark is open. If there is one, it takes that
+// open mark back. It opens the name and rolls back, because a SELECT would fix MySQL's snapshot before the work.
+func (tx Tx) readGarbled(ctx context.Context, name string, req request) (outcome, error) {
+	if row, err := tx.rowName(ctx, name); row != name || err != nil { // a row with its hash belongs to another key
+		return outcome{}, err
+	}
+	if err := tx.exec(ctx, "SAVEPOINT "+garbledSavepoint); err != nil {
+		return outcome{}, err
+	}
+	m := &mark{tx: tx, req: req}
+	defer m.abandon(ctx)
+	out, err := m.open(ctx, name)
+	if err != nil {
+		return outcome{}, err
+	}
+	if out.wasDone {
+		return out, tx.exec(ctx, "ROLLBACK TO SAVEPOINT "+onceSavepoint)
+	}
+	return out, tx.exec(ctx, "ROLLBACK TO SAVEPOINT "+garbledSavepoint)
+}
+
+// isGarbledName reports whether a name is the garbled name of another key in UTF-8, as "Ã©" is that of "é" in latin1.
 // Then the key "Ã©" must not use it, or the two keys would become one.
-func (tx Tx) isEarlierName(ctx context.Context, name string) (bool, error) {
-	query, args := "SELECT "+postgresName, []any{hex.EncodeToString([]byte(name))}
+func (tx Tx) isGarbledName(ctx context.Context, name string) (bool, error) {
+	query, args := "SELECT convert_from(decode($1, 'hex'), 'UTF8')", []any{hex.EncodeToString([]byte(name))}
 	if tx.mysql {
 		query, args = fmt.Sprintf("SELECT CONVERT(X'%x' USING utf8mb4)", name), nil
 	}
@@ -59,13 +75,13 @@ func (tx Tx) isEarlierName(ctx context.Context, name string) (bool, error) {
 	if string(other) == name || !utf8.Valid(other) {
 		return false, nil
 	}
-	earlier, err := tx.earlierName(ctx, string(other))
-	return earlier == name, err
+	garbled, err := tx.garbledName(ctx, string(other))
+	return garbled == name, err
 }
 
-// earlierName returns what the connection makes of a key that is sent as text. It returns "" if the server refuses
+// garbledName returns what the connection makes of a key that is sent as text. It returns "" if the server refuses
 // the key, or if the key does not come back unchanged, because other keys may then have the same name.
-func (tx Tx) earlierName(ctx context.Context, key string) (string, error) {
+func (tx Tx) garbledName(ctx context.Context, key string) (string, error) {
 	query := "SELECT $1::text, encode(convert_to($2::text, 'UTF8'), 'hex')"
 	if tx.mysql {
 		query = "SELECT CONVERT(? USING utf8mb4), HEX(CONVERT(? USING utf8mb4))"
@@ -85,20 +101,9 @@ func (tx Tx) earlierName(ctx context.Context, key string) (string, error) {
 	return string(name), nil
 }
 
-// sharedName returns the name that holdfast_open gives to a key: the key, or its hash if the database cannot hold it.
-func (tx Tx) sharedName(ctx context.Context, key string) (string, error) {
-	hashed := fmt.Sprintf("#holdfast-sha256-%x", sha256.Sum256([]byte(key)))
-	if !isText(key) {
-		return hashed, nil
-	}
-	if tx.mysql {
-		return key, nil
-	}
-	// The database's own encoding may lack one of the characters.
-	if err := tx.exec(ctx, "SELECT length("+postgresName+")", hex.EncodeToString([]byte(key))); err != nil {
-		return hashed, tx.forgiveCharset(ctx, err)
-	}
-	return key, nil
+// hashedName returns the name that holdfast_open gives to a key which the database's text cannot hold.
+func hashedName(key string) string {
+	return fmt.Sprintf("#holdfast-sha256-%x", sha256.Sum256([]byte(key)))
 }
 
 // forgiveCharset lets the transaction go on if err only says that a charset cannot hold a text. It returns any other.

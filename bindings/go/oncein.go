@@ -97,53 +97,35 @@ func errTransactionLost(cause error) error {
 }
 
 func (tx Tx) runOnce(ctx context.Context, key string, work func() ([]byte, error), req request) ([]byte, error) {
-	names, err := tx.markNames(ctx, key)
+	name, garbled, err := tx.markNames(ctx, key)
 	if err != nil {
 		return nil, err
 	}
-	var result []byte
-	out, err := tx.underMarks(ctx, names, req, false, func() ([]byte, error) {
-		err := callWork(func() (err error) {
-			result, err = work()
-			return err
-		})
-		return encodeForDatabase(result), err
-	})
-	if out.wasDone && len(names) > 1 { // the first mark may be open
-		err = tx.exec(ctx, "ROLLBACK TO SAVEPOINT "+onceSavepoint)
+	m := &mark{tx: tx, req: req}
+	defer m.abandon(ctx)
+	out, err := m.open(ctx, name)
+	if err == nil && !out.wasDone && garbled != "" {
+		out, err = tx.readGarbled(ctx, garbled, req)
 	}
 	if err != nil {
-		return nil, err
+		return nil, meterIn(ctx).countRefusal(err)
 	}
 	if out.wasDone {
 		meterIn(ctx).count(transactionsRepeated)
 		return decodeResult(out.stored)
 	}
-	return result, nil
-}
-
-// underMarks opens the mark of each name, runs the work, and closes the marks from the inside out. If one is done, the
-// key is done. Once a mark isOld, so are the inner ones: on PostgreSQL, their own fallback would roll that mark back.
-func (tx Tx) underMarks(ctx context.Context, names []string, req request, isOld bool,
-	work func() ([]byte, error)) (outcome, error) {
-	if len(names) == 0 {
-		stored, err := work()
-		return outcome{stored: stored}, err
+	var result []byte
+	err = callWork(func() (err error) {
+		result, err = work()
+		return err
+	})
+	if err == nil {
+		err = m.close(ctx, encodeForDatabase(result))
 	}
-	s, err := newScope(names[0])
 	if err != nil {
-		return outcome{}, err
+		return nil, err
 	}
-	m := &mark{scope: s, tx: tx, req: req, isOld: isOld}
-	defer m.abandon(ctx)
-	if out, err := m.open(ctx); err != nil || out.wasDone {
-		return out, meterIn(ctx).countRefusal(err)
-	}
-	out, err := tx.underMarks(ctx, names[1:], req, m.isOld, work)
-	if err != nil || out.wasDone {
-		return out, err
-	}
-	return out, m.close(ctx, out.stored)
+	return result, nil
 }
 
 func digest(request *string) string {

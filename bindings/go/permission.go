@@ -8,8 +8,6 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand"
-	"reflect"
-	"regexp"
 	"strings"
 	"sync"
 	"time"
@@ -21,35 +19,20 @@ type permission struct {
 	transactionLock
 	permits bool // otherwise the call only locks
 	tag     string
-	stamps  string
-	old     *oldEntry // nil unless the schema lacks holdfast_enter
 }
 
-// newPermission begins the tag with the transaction's address, for oldEntry.
 func newPermission(l transactionLock, permits bool) *permission {
-	var address uintptr
-	if identity := reflect.ValueOf(l.tx.identity); identity.Kind() == reflect.Pointer {
-		address = identity.Pointer()
+	tag := "-"
+	if permits {
+		tag = fmt.Sprintf("%016x%016x", rand.Uint64(), rand.Uint64())
 	}
-	tag := fmt.Sprintf("%016x%016x", address, rand.Uint64())
-	return &permission{l, permits, tag, orNone(strings.Join(l.tx.guardedStamps(l.digests), ",")), nil}
+	return &permission{l, permits, tag}
 }
 
 func (p *permission) enter(ctx context.Context) error {
-	routine, tag := poolRoutine{p.knownPool(ctx), "holdfast_enter"}, "-"
-	if p.permits {
-		tag = p.tag
-	}
-	if !routine.wasMissing() {
-		const call = "CALL holdfast_enter('%s', '%s', '%s', %d)"
-		err := p.tx.exec(ctx, fmt.Sprintf(call, tag, strings.Join(p.digests, ","), p.stamps, p.wait))
-		if !isMissingRoutine(err) {
-			return err
-		}
-		routine.noteMissing()
-	}
-	p.old = newOldEntry(p)
-	return p.old.enter(ctx)
+	const call = "CALL holdfast_enter('%s', '%s', '%s', %d)"
+	stamps := orNone(strings.Join(p.tx.guardedStamps(p.digests), ","))
+	return p.tx.exec(ctx, fmt.Sprintf(call, p.tag, strings.Join(p.digests, ","), stamps, p.wait))
 }
 
 // leave takes the permission back, even after ctx has ended. After an error, it has rolled the transaction back.
@@ -69,37 +52,20 @@ func (p *permission) leave(ctx context.Context, proves bool) error {
 }
 
 func (p *permission) sendLeave(ctx context.Context, proves bool) error {
+	const removeEntry = "SELECT NULLIF(REPLACE(@holdfast_passed, CONCAT(_binary'[%s', " +
+		"SUBSTRING_INDEX(SUBSTRING_INDEX(@holdfast_passed, _binary'[%[1]s', -1), _binary']', 1), _binary']'), " +
+		"_binary''), _binary'') INTO @holdfast_passed"
+	if !p.permits {
+		return nil
+	}
 	ctx, cancel := patiently(ctx)
 	defer cancel()
-	switch {
-	case p.old != nil:
-		return p.old.leave(ctx, proves)
-	case p.permits:
-		err := p.tx.exec(ctx, fmt.Sprintf("CALL holdfast_leave('%s', %t)", p.tag, proves))
-		if isOutOfReach(err) {
-			return p.leaveWithoutRoutine(ctx)
-		}
-		return err
+	err := p.tx.exec(ctx, fmt.Sprintf("CALL holdfast_leave('%s', %t)", p.tag, proves))
+	if isMissingOrDenied(err) { // as after the work's USE of another database
+		return p.tx.exec(ctx, fmt.Sprintf(removeEntry, p.tag))
 	}
-	return nil
+	return err
 }
-
-func (p *permission) leaveWithoutRoutine(ctx context.Context) error {
-	const entry = "CONCAT(_binary'[%s', SUBSTRING_INDEX(SUBSTRING_INDEX(@holdfast_passed, _binary'[%[1]s', -1), " +
-		"_binary']', 1), _binary']')"
-	return p.remove(ctx, fmt.Sprintf(entry, p.tag))
-}
-
-// remove takes an entry, which is given as an expression, out of @holdfast_passed.
-func (p *permission) remove(ctx context.Context, entry string) error {
-	const statement = "SELECT NULLIF(REPLACE(@holdfast_passed, %s, _binary''), _binary'') INTO @holdfast_passed"
-	return p.tx.exec(ctx, fmt.Sprintf(statement, entry))
-}
-
-var missingOrDenied = regexp.MustCompile(`^Error (1044|1046|1109|1142|1146|1305|1370)\b`)
-
-// isOutOfReach reports whether a statement has missed its routine or table, as after the USE of another database.
-func isOutOfReach(err error) bool { return err != nil && missingOrDenied.MatchString(codeOrText(err)) }
 
 // pursue is for a connection that may have gone back to its pool with the permission. database/sql sends it there when
 // the transaction's context ends, and lets nobody send a statement first.

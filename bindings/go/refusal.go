@@ -14,6 +14,8 @@ var conflict = regexp.MustCompile(`^(40001|40P01|LK008|Error (1213|1020|31008)\b
 
 var needsRepair = regexp.MustCompile(`^LK01[45]`)
 
+var missingOrDenied = regexp.MustCompile(`^Error (1044|1046|1109|1142|1146|1305|1370)\b`)
+
 var refusalInCode = regexp.MustCompile(`^(?:LK|Error 31)(0\d\d)$`)
 
 var refusalInText = regexp.MustCompile(`holdfast LK(\d+)`)
@@ -46,11 +48,17 @@ var refusals = []struct {
 		"; guards and marks write, so they need a read-write transaction on the primary"},
 	{regexp.MustCompile(`^(42601|42809|42883.*holdfast_begin|Error 1064|Error 1305.*FUNCTION)`), "HF_EINVALID",
 		"; the adapter or dialect, Postgres or MySQL, must be that of the database"},
-	{regexp.MustCompile(`^(42883|42P01|Error (1305|1146))`), "HF_ETRANSACTION",
-		"; call InstallGuards, or apply the output of 'holdfast schema --guards' to this database"},
+	{regexp.MustCompile(`^(42883|42P01)`), "HF_ETRANSACTION", adviceToInstall(PostgresDialect)},
+	{regexp.MustCompile(`^Error (1305|1146)`), "HF_ETRANSACTION", adviceToInstall(MySQLDialect)},
 	{regexp.MustCompile(`^(42501|Error (1370|1142))`), "HF_ETRANSACTION",
 		"; grant this account EXECUTE on the holdfast_ routines, and the rights that docs/operation/schema.md lists"},
-	{regexp.MustCompile(`^Error 1449`), "HF_ETRANSACTION", "; create that account, and grant it rights on this database"},
+	{regexp.MustCompile(`^Error 1449`), "HF_ETRANSACTION",
+		"; create that account, and grant it rights on this database"},
+}
+
+func adviceToInstall(dialect Dialect) string {
+	return fmt.Sprintf("; the schema's owner must call InstallGuards, or apply the output of "+
+		"'holdfast schema --guards %s', on this database's primary", dialect)
 }
 
 // translate gives Holdfast's code to an error of one of its own statements. It returns other errors unchanged.
@@ -122,6 +130,11 @@ func translateCommit(err error) error {
 		return fail("HF_ETRANSACTION", "%w: %w", err, errNotCommitted)
 	}
 	return fmt.Errorf("%w: %w", ErrCommitUnknown, err)
+}
+
+// isMissingOrDenied reports whether a statement on MySQL could not reach its routine or table.
+func isMissingOrDenied(err error) bool {
+	return err != nil && missingOrDenied.MatchString(codeOrText(err))
 }
 
 func isConflict(err error) bool { return slices.ContainsFunc(serverCodes(err), conflict.MatchString) }

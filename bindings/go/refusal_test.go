@@ -49,7 +49,6 @@ func (v errorVector) check(t *testing.T) {
 		t.Errorf("the advice is wrong: %v", err)
 	}
 	for step, follows := range map[string]bool{
-		"fall back":      isMissingRoutine(err) || missingFunction.MatchString(codeOrText(err)),
 		"end silent":     asksToEndSilent(err),
 		"note take-over": isLostConnection(err),
 	} {

@@ -15,7 +15,7 @@ const (
 	jsonTag   = resultTag + "json\n"
 	lostTag   = resultTag + "lost\n"
 
-	// typedTag precedes JSON that earlier versions would misread. They take it for a lost result.
+	// typedTag precedes JSON with values that need care, such as large integers. Its words are part of the stored form.
 	typedTag = lostTag + "a later version wrote a UUID, a decimal or a time\n"
 )
 

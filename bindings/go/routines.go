@@ -29,15 +29,10 @@ func newRoutines(dialect Dialect, s scope, session Session) routines {
 	return postgresRoutines{s, session}
 }
 
-// openingArguments returns the arguments of holdfast_open.
+// openingArguments returns the arguments that holdfast_open and holdfast_begin share.
 func (s scope) openingArguments(p plan) string {
 	return fmt.Sprintf("'%s', '%s', '%s', '%s', %d, %d", s.nonce,
 		orNone(strings.Join(p.stamps(), ",")), s.hexKey(), orNone(p.digest), int64(p.keep), int64(p.wait))
-}
-
-// closingArguments returns the arguments of holdfast_close.
-func (s scope) closingArguments(stored []byte) string {
-	return fmt.Sprintf("'%s', '%s', '%s'", s.nonce, s.hexKey(), hexOrNone(stored))
 }
 
 // translateRoutine is translate for the statements of Transact. It also explains a transaction that the work has

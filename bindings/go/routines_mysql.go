@@ -21,76 +21,38 @@ func revokeOrClose(exec func(statement string) error) {
 	}
 }
 
-// mysqlRoutines calls holdfast_begin and one of its two ends, or else the older holdfast_open and holdfast_close.
+// mysqlRoutines calls holdfast_begin and one of its two ends.
 type mysqlRoutines struct {
 	scope
-	session    Session
-	pool       *sql.DB // nil unless the session is a reservedSession
-	isPlain    bool    // no tracer, hook or adapter is between us and go-sql-driver/mysql
-	isOutdated bool    // the schema lacks holdfast_begin, or the account may not call it
+	session Session
+	pool    *sql.DB // nil unless the session is a reservedSession
+	isPlain bool    // no tracer, hook or adapter is between us and go-sql-driver/mysql
 }
 
 func newMySQLRoutines(s scope, session Session) *mysqlRoutines {
 	r := &mysqlRoutines{scope: s, session: session}
 	if reserved, ok := session.(*reservedSession); ok {
-		r.pool, r.isOutdated = reserved.pool, poolRoutine{reserved.pool, "holdfast_begin"}.wasMissing()
-		r.isPlain = reserved.isPlainMySQL
+		r.pool, r.isPlain = reserved.pool, reserved.isPlainMySQL
 	}
 	return r
 }
 
 func (r *mysqlRoutines) open(ctx context.Context, p plan) (outcome, error) {
-	if r.isOutdated {
-		return r.openOutdated(ctx, p)
+	routine := "holdfast_begin"
+	if len(p.stamps()) > 0 {
+		routine = "holdfast_begin_v2" // it needs a stamp, and can take over from a silent holder
 	}
 	// If a repeat raises an error, a first call need not read its answer. But a tracer or an adapter may log errors.
 	raises := r.isPlain
-	err := r.begin(ctx, p, raises)
+	err := r.session.Exec(ctx, fmt.Sprintf("CALL %s(%s, %t)", routine, r.openingArguments(p), raises))
 	switch {
 	case err == nil && raises:
 		return outcome{}, nil
 	case err == nil || refusalCode(err) == "LK006":
 		return r.readAnswer(ctx)
-	case isMissingRoutine(err):
-		return r.fallBack(ctx, p)
 	}
+	meterOf(p.store).reportTakeOver(ctx, p.names(), takeOverIn(err))
 	return outcome{}, translateRoutine(ctx, err)
-}
-
-// begin prefers the routine that can take over from a silent holder of a lock.
-func (r *mysqlRoutines) begin(ctx context.Context, p plan, raises bool) error {
-	arguments := fmt.Sprintf("(%s, %t)", r.openingArguments(p), raises)
-	newer := poolRoutine{r.pool, "holdfast_begin_v2"}
-	if len(p.stamps()) > 0 && !newer.wasMissing() {
-		err := r.session.Exec(ctx, "CALL "+newer.name+arguments)
-		if err == nil {
-			return nil
-		}
-		if !isMissingRoutine(err) {
-			meterOf(p.store).reportTakeOver(ctx, p.names(), takeOverIn(err))
-			return err
-		}
-		newer.noteMissing()
-	}
-	return r.session.Exec(ctx, "CALL holdfast_begin"+arguments)
-}
-
-func (r *mysqlRoutines) fallBack(ctx context.Context, p plan) (outcome, error) {
-	r.isOutdated = true
-	out, err := r.openOutdated(ctx, p)
-	if err != nil {
-		return outcome{}, err
-	}
-	warnOfOutdated()
-	poolRoutine{r.pool, "holdfast_begin"}.noteMissing()
-	return out, nil
-}
-
-func (r *mysqlRoutines) openOutdated(ctx context.Context, p plan) (outcome, error) {
-	if err := r.call(ctx, "holdfast_open("+r.openingArguments(p)+")"); err != nil {
-		return outcome{}, err
-	}
-	return r.readAnswer(ctx)
 }
 
 func (r *mysqlRoutines) readAnswer(ctx context.Context) (outcome, error) {
@@ -110,10 +72,7 @@ func (r *mysqlRoutines) close(ctx context.Context, stored []byte) (ending, error
 	if err := checkPacket(shortestCall+len(r.nonce)+2*len(stored), query); err != nil {
 		return ending{}, err
 	}
-	switch {
-	case r.isOutdated:
-		return usualEnding(r.session, nil), r.call(ctx, "holdfast_close("+r.closingArguments(stored)+")")
-	case r.isPlain:
+	if r.isPlain {
 		return ending{commit: func(ctx context.Context) error { return r.closeAndCommit(ctx, stored) }}, nil
 	}
 	end := fmt.Sprintf("holdfast_end('%s', '%s', true)", r.nonce, hexOrNone(stored))
@@ -141,6 +100,9 @@ func (r *mysqlRoutines) closeAndCommit(ctx context.Context, stored []byte) error
 func (r *mysqlRoutines) confirm(ctx context.Context, server sender) error {
 	for _, routine := range []string{"holdfast_confirm", "holdfast_recheck"} {
 		err := server.Exec(ctx, fmt.Sprintf("CALL %s('%s')", routine, r.nonce))
+		if isMissingOrDenied(err) { // any other code, such as HF_RETRY, would say that nothing was committed
+			return translate(err)
+		}
 		if refusalCode(err) != "LK013" {
 			return err
 		}
@@ -149,7 +111,7 @@ func (r *mysqlRoutines) confirm(ctx context.Context, server sender) error {
 }
 
 func (r *mysqlRoutines) abandon(ctx context.Context) {
-	if r.pool == nil && !r.isOutdated { // a reservedSession does this in its rollback
+	if r.pool == nil { // a reservedSession does this in its rollback
 		revokeOrClose(func(statement string) error { return r.session.Exec(ctx, statement) })
 	}
 }

@@ -23,7 +23,8 @@ func (r postgresRoutines) open(ctx context.Context, p plan) (outcome, error) {
 }
 
 func (r postgresRoutines) close(ctx context.Context, stored []byte) (ending, error) {
-	answer, err := r.session.Query(ctx, "SELECT holdfast_close("+r.closingArguments(stored)+") || txid_current() AS v")
+	const query = "SELECT holdfast_close('%s', '%s', '%s') || txid_current() AS v"
+	answer, err := r.session.Query(ctx, fmt.Sprintf(query, r.nonce, r.hexKey(), hexOrNone(stored)))
 	if err != nil {
 		return ending{}, translateRoutine(ctx, err)
 	}

@@ -37,7 +37,7 @@ func asksToEndSilent(err error) bool {
 }
 
 // endSilent rolls back, and ends the transactions of earlier holders that are silent, so that the next call passes.
-func (tx Tx) endSilent(ctx context.Context, g *Grant, stamps []string) {
+func (tx Tx) endSilent(ctx context.Context, g *Grant, stamps []string) error {
 	var report sql.NullString
 	err := tx.exec(ctx, "ROLLBACK AND NO CHAIN NO RELEASE")
 	if err == nil {
@@ -48,4 +48,5 @@ func (tx Tx) endSilent(ctx context.Context, g *Grant, stamps []string) {
 	}
 	warnOfFailedLook(ctx, g.names, err)
 	g.agent.meter.reportTakeOver(ctx, g.names, report.String)
+	return err
 }

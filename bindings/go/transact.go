@@ -29,8 +29,7 @@ import (
 // A goroutine that the work starts must use the work's context. Otherwise a nested Transact is not refused, and may
 // wait for the outer call's lock. A goroutine or a hook that sends a statement after the work can roll the transaction
 // back, which many drivers hide. So Transact confirms the commit with the server, and returns [ErrTransaction] if it
-// has not happened. On MySQL, that needs the current schema and its rights; without them, Transact logs one warning
-// and believes the driver.
+// has not happened.
 //
 // The options are:
 //   - [Wait], which limits the wait for the locks (by default there is no limit), and also each wait for another

@@ -114,7 +114,6 @@ func (t *transaction[T]) runWork(ctx context.Context, work storedWork[T]) (store
 	}
 	if err != nil {
 		t.errOfWork = err
-		noticeUpgrade(err)
 		return nil, translateConflict(err)
 	}
 	if t.plan.once != nil && len(stored) > resultMax {

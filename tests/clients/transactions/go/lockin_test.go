@@ -268,8 +268,7 @@ func TestLockInLeavesAFailedTransactionToItsCallerOnPostgres(t *testing.T) {
 
 func TestLockInTakesOver(t *testing.T) {
 	forEachServer(t, func(t trial) {
-		t = t.inNewDatabase("")
-		t.expect(holdfast.InstallGuards(ctx, t.database()), nil)
+		t = t.withOwnSchema()
 		waiters := t.waitersThatPass()
 		if t.server.isMySQL {
 			t.run("CALL holdfast_take_over(1)")

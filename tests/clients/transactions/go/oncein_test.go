@@ -6,7 +6,10 @@ import (
 	"bytes"
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
@@ -34,21 +37,38 @@ func (t trial) transactOnce(db *sql.DB, key, result string) string {
 	return string(got)
 }
 
-// onceAsText sends the statements of the earlier OnceIn, which passed the key as text, and returns the state.
-func (t trial) onceAsText(db *sql.DB, key, result string) (state string) {
+// storeAsText stores a mark as OnceIn of 0.4.0 did, which passed the key as text. A nil result leaves the mark bare,
+// as work did that committed halfway.
+func (t trial) storeAsText(db *sql.DB, key string, result []byte) {
 	t.Helper()
-	try, complete := "SELECT * FROM holdfast_try_once($1, '', 60000, 1000)", "SELECT holdfast_complete($1, $2)"
+	try, complete := "SELECT * FROM holdfast_try_once($1, '', 600000, 1000)", "SELECT holdfast_complete($1, $2)"
 	if t.server.isMySQL {
-		try, complete = "CALL holdfast_try_once(?, '', 60000, 1000)", "CALL holdfast_complete(?, ?)"
+		try, complete = "CALL holdfast_try_once(?, '', 600000, 1000)", "CALL holdfast_complete(?, ?)"
 	}
 	tx := must(db.Begin())
 	defer tx.Rollback()
+	var state string
 	t.expect(tx.QueryRow(try, key).Scan(&state, new([]byte)), nil)
-	if state == "run" {
-		t.expect(errOf(tx.Exec(complete, key, []byte(result))), nil)
+	t.expectText(state, "run")
+	if result != nil {
+		t.expect(errOf(tx.Exec(complete, key, result)), nil)
 	}
 	t.expect(tx.Commit(), nil)
-	return state
+}
+
+// expectMarks checks the names of all marks that begin with the trial's name, without that beginning.
+func (t trial) expectMarks(want ...string) {
+	t.Helper()
+	var got []string
+	for rows := must(t.judge.Query("SELECT name FROM holdfast_done")); rows.Next(); {
+		var name string
+		t.expect(rows.Scan(&name), nil)
+		if ending, ok := strings.CutPrefix(name, t.name+":"); ok {
+			got = append(got, ending)
+		}
+	}
+	slices.Sort(got)
+	t.expectText(fmt.Sprintf("%q", got), fmt.Sprintf("%q", want))
 }
 
 func (t trial) openPoolIn(charset string) *sql.DB {
@@ -84,43 +104,81 @@ func TestNoCharsetMergesOrSplitsKeys(t *testing.T) {
 	})
 }
 
-func TestAKeyIsNotTheEarlierNameOfAnother(t *testing.T) {
+func TestAKeyIsNotTheGarbledNameOfAnother(t *testing.T) {
 	forEachServer(t, func(t trial) {
 		latin1 := t.openPoolIn("latin1")
-		for _, ending := range []string{"é", "Ã©", "Ã¶", "ö"} {
+		for _, ending := range []string{"é", "Ã©", "Ã¶", "ö", "é\x00", "Ã©\x00", "Ã¶\x00", "ö\x00"} {
 			t.expectText(t.onceIn(latin1, t.name+ending, ending), ending)
 			t.expectText(t.onceIn(latin1, t.name+ending, "again"), ending)
 		}
 	})
 }
 
-func TestMarksAreSharedWithClientsThatSendKeysAsText(t *testing.T) {
+func TestAGarbledMarkIsReadButNotWritten(t *testing.T) {
+	forEachServer(t, func(t trial) {
+		latin1, key := t.openPoolIn("latin1"), t.name+":é"
+		t.storeAsText(latin1, key, []byte("stored"))
+		t.expectMarks("Ã©")
+		t.expectText(t.onceIn(latin1, key, "again"), "stored")
+		t.expectMarks("Ã©")
+
+		tx := t.begin(latin1, nil)
+		other := holdfast.Request([]byte("other"))
+		t.expect(errOf(holdfast.OnceIn(ctx, t.server.adaptTx(tx), key, nil, other)), holdfast.ErrMismatch)
+		t.expect(tx.Commit(), nil)
+
+		t.run("UPDATE holdfast_done SET expires_at = '2020-01-01' WHERE name = '%s:Ã©'", t.name)
+		t.expectText(t.onceIn(latin1, key, "anew"), "anew")
+		t.expectText(t.onceIn(latin1, t.name+":ö", "first"), "first")
+		t.expectMarks("Ã©", "é", "ö")
+	})
+}
+
+func TestMarksThatWereStoredAsTextAreDone(t *testing.T) {
 	forEachServer(t, func(t trial) {
 		latin1 := t.openPoolIn("latin1")
-		t.expectShared(latin1, t.name+"東京")
-		t.expectShared(t.judge, t.name+"大阪")
+		t.expectFound(t.judge, t.name+"plain")
+		t.expectFound(t.judge, t.name+"大阪")
+		t.expectFound(latin1, t.name+"東京")
+		t.expectFound(latin1, t.name+"Ã©")
 		if t.server.isMySQL {
-			t.expectShared(t.judge, t.name+"\x00")
-			t.expectShared(latin1, t.name+"\xff")
+			t.expectFound(t.judge, t.name+"\x00")
+			t.expectFound(t.judge, t.name+"ü\x00")
+			t.expectFound(latin1, t.name+"ä\x00")
+			t.expectFound(latin1, t.name+"\xff")
 		}
 	})
 }
 
-func (t trial) expectShared(db *sql.DB, key string) {
+func (t trial) expectFound(db *sql.DB, key string) {
 	t.Helper()
-	t.expectText(t.onceAsText(db, key+"1", "earlier"), "run")
-	t.expectText(t.onceIn(db, key+"1", "again"), "earlier")
-	t.expectText(t.onceIn(db, key+"2", "first"), "first")
-	t.expectText(t.onceAsText(db, key+"2", "again"), "done")
+	t.storeAsText(db, key+"1", []byte("stored"))
+	t.expectText(t.onceIn(db, key+"1", "again"), "stored")
+	t.storeAsText(db, key+"2", nil)
+	t.expectText(t.onceIn(db, key+"2", "again"), "")
+}
+
+func TestDuplicatesOfAGarbledKeyRunOnce(t *testing.T) {
+	forEachServer(t, func(t trial) {
+		latin1 := t.openPoolIn("latin1")
+		t.expect(together(24, func(i int) error {
+			tx := t.begin(latin1, nil)
+			work := func() ([]byte, error) { return nil, errOf(tx.Exec(t.deposit())) }
+			_, err := holdfast.OnceIn(ctx, t.server.adaptTx(tx), fmt.Sprint(t.name, "é", i/4), work)
+			return errors.Join(err, tx.Commit())
+		}), nil)
+		t.expectBalance(6)
+	})
 }
 
 func TestADatabaseThatCannotHoldTheKey(t *testing.T) {
 	onPostgres(t, func(t trial) {
 		t = t.inNewDatabase("ENCODING 'LATIN1' LOCALE 'C' TEMPLATE template0")
 		t.expect(holdfast.InstallGuards(ctx, t.database()), nil)
-		t.expectShared(t.judge, "東京")
-		t.expectText(t.transactOnce(t.judge, "東京2", "again"), "first")
-		t.expectText(t.onceIn(t.openPoolIn("utf8"), "東京2", "again"), "first")
+		t.expectFound(t.judge, "東京")
+		t.expectText(t.onceIn(t.judge, "大阪", "first"), "first")
+		t.expectText(t.transactOnce(t.judge, "大阪", "again"), "first")
+		t.expectText(t.onceIn(t.openPoolIn("utf8"), "大阪", "again"), "first")
 	})
 }
 
@@ -141,6 +199,12 @@ func TestNoCharsetChangesAResult(t *testing.T) {
 		const left = "SELECT TIMESTAMPDIFF(HOUR, UTC_TIMESTAMP(3), expires_at) FROM holdfast_done WHERE name = ?"
 		t.expect(t.judge.QueryRow(left, t.name+"-large").Scan(&hours), nil)
 		t.expectText(hours, "23")
+
+		t.expectText(t.onceIn(t.judge, t.name+"\x00", large), large)
+		t.expectText(t.onceIn(t.judge, t.name+"\x00", "again"), large)
+		latin1 := t.openPoolIn("latin1")
+		t.storeAsText(latin1, t.name+"é\x00", []byte(large))
+		t.expectText(t.onceIn(latin1, t.name+"é\x00", "again"), large)
 	})
 }
 
@@ -228,7 +292,7 @@ func TestInterruptedWorkOfOnceInIsNotMarked(t *testing.T) {
 func TestOnceInInsideTransact(t *testing.T) {
 	forEachServer(t, func(t trial) {
 		db := holdfast.FromSQL(t.openPoolIn("latin1"), t.server.dialect())
-		t.transactOnce(t.judge, t.name+"ö", "done under only one of its two names")
+		t.transactOnce(t.judge, t.name+"ö", "done")
 		t.expect(holdfast.Transact(ctx, t.store, db, t.names, func(ctx context.Context, tx *sql.Tx) error {
 			call := func(key string, outcome error) error {
 				return errOf(holdfast.OnceIn(ctx, t.server.adaptTx(tx), t.name+key, func() ([]byte, error) {
@@ -243,26 +307,5 @@ func TestOnceInInsideTransact(t *testing.T) {
 			return call("ö", errApplication)
 		}, holdfast.Key(t.name)), nil)
 		t.expectBalance(2)
-	})
-}
-
-func TestOnceInWithoutHoldfastOpen(t *testing.T) {
-	forEachServer(t, func(current trial) {
-		t := current.inNewDatabase("")
-		t.expect(holdfast.InstallGuards(ctx, t.database()), nil)
-		if t.server.isMySQL {
-			t.run("DROP PROCEDURE holdfast_open")
-		} else {
-			t.run("DROP FUNCTION holdfast_open")
-		}
-		for _, pool := range []*sql.DB{t.openPoolIn("latin1"), t.openPoolOf(bunDriver)} {
-			t.expectText(t.onceIn(pool, "é", "first"), "first")
-			t.expectText(t.onceIn(pool, "é", "again"), "first")
-		}
-
-		pool := current.openPoolOf(bunDriver)
-		current.onceIn(pool, t.name, "first")
-		current.run("UPDATE holdfast_done SET result = NULL WHERE name = '%s'", t.name)
-		t.expectText(current.onceIn(pool, t.name, "again"), "") // only holdfast_open takes this mark for done
 	})
 }

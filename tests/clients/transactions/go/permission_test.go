@@ -24,8 +24,7 @@ func (t trial) openPoolOfOne() *sql.DB {
 
 // withProtectedAccount returns the trial in a new database, where an account needs the lock that its id names.
 func (t trial) withProtectedAccount() trial {
-	t = t.inNewDatabase("")
-	t.expect(holdfast.InstallGuards(ctx, t.database()), nil)
+	t = t.withOwnSchema()
 	t.run("CREATE TABLE account (id VARCHAR(64) PRIMARY KEY, balance INT NOT NULL)")
 	t.run("INSERT INTO account VALUES ('%s', 0)", t.name)
 	if !t.server.isMySQL {
@@ -85,9 +84,6 @@ func TestLockInSatisfiesAProtectedTable(t *testing.T) {
 			t.checkThatTransactKeepsOnlyItsOwn(db)
 			t.checkThatTheNextCallRevokesAfterACancelledTransaction(pool)
 			t.checkThatAKnownPoolIsRevokedAfterACancelledTransaction(pool)
-			t.run("DROP PROCEDURE holdfast_enter")
-			t.checkThatEachEndingRevokes(pool)
-			t.checkThatTheNextCallRevokesAfterACancelledTransaction(pool)
 		}
 	})
 }

@@ -6,7 +6,6 @@ import (
 	"context"
 	"database/sql"
 	"errors"
-	"fmt"
 	"testing"
 
 	"github.com/jmoiron/sqlx"
@@ -58,51 +57,6 @@ func leaveEachWay[T any](t trial, pool *sql.DB, db holdfast.Database[T], misuse 
 func mayWrite(t trial, db interface{ QueryRow(string, ...any) *sql.Row }) (may bool) {
 	t.expect(db.QueryRow("SELECT @holdfast_passed IS NOT NULL").Scan(&may), nil)
 	return may
-}
-
-func (t trial) expectPermission(pool *sql.DB, want bool) {
-	t.Helper()
-	db := holdfast.FromSQL(pool, holdfast.MySQLDialect)
-	got, err := holdfast.TransactResult(ctx, t.store, db, t.names, func(_ context.Context, tx *sql.Tx) (bool, error) {
-		return mayWrite(t, tx), nil
-	})
-	if got != want || err != nil {
-		t.Fatalf("got the permission %t and %v, want %t", got, err, want)
-	}
-}
-
-func TestAnOlderSchemaIsRememberedForItsPoolUntilAnUpgrade(t *testing.T) {
-	onMySQL(t, func(current trial) {
-		t := current.inNewDatabase("")
-		t.expect(holdfast.InstallGuards(ctx, t.database()), nil)
-		t.run("DROP PROCEDURE holdfast_begin_v2")
-		t.run("DROP PROCEDURE holdfast_begin")
-		t.expectPermission(t.judge, false)
-		t.run("CREATE PROCEDURE holdfast_begin() BEGIN END") // any call of it would fail
-		t.expectText(t.transactOnce(t.judge, t.name, "first"), "first")
-		t.expectText(t.transactOnce(t.judge, t.name, "again"), "first")
-		t.expectPermission(current.judge, true)
-		t.run("DROP PROCEDURE holdfast_begin")
-		t.expect(holdfast.InstallGuards(ctx, t.database()), nil)
-		t.expectPermission(t.judge, true)
-	})
-}
-
-func TestAnAccountNeedsOnlyTheOlderRoutines(t *testing.T) {
-	onMySQL(t, func(t trial) {
-		t.run("CREATE USER %s", t.name)
-		defer t.run("DROP USER %s", t.name)
-		openWith := func(routines ...string) *sql.DB {
-			for _, routine := range routines {
-				t.run("GRANT EXECUTE ON PROCEDURE holdfast_%s TO %s", routine, t.name)
-			}
-			pool := must(sql.Open("mysql", fmt.Sprintf("%s@tcp(%s)%s", t.name, t.server.url.Host, t.server.url.Path)))
-			t.Cleanup(func() { pool.Close() })
-			return pool
-		}
-		t.expectText(t.onceIn(openWith("try_once", "complete"), t.name, "first"), "first")
-		t.expectPermission(openWith("open", "close"), false)
-	})
 }
 
 func TestDeadConnectionsOfThePoolAreSkipped(t *testing.T) {
