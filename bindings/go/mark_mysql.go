@@ -48,8 +48,8 @@ func (m *mark) readLarge(ctx context.Context) (outcome, error) {
 	return outcome{stored: stored, wasDone: true}, nil
 }
 
-// rowName returns the name of the row that holdfast_open uses for a key in UTF-8. For a key with a NUL, that is its
-// hash, unless a stored mark has the key itself.
+// rowName returns the name of the row that holdfast_open uses for a key. For a key with a NUL, that is its hash,
+// unless a stored mark has the key itself.
 func (tx Tx) rowName(ctx context.Context, key string) (string, error) {
 	if isText(key) {
 		return key, nil

@@ -25,7 +25,8 @@ func (tx Tx) markNames(ctx context.Context, key string) (name, garbled string, e
 	if !strings.ContainsFunc(key, func(r rune) bool { return r >= utf8.RuneSelf }) {
 		return key, "", nil
 	}
-	if garbled, err = tx.garbledName(ctx, key); garbled == key || err != nil {
+	garbled, err = tx.garbledName(ctx, key)
+	if err != nil || garbled == key && utf8.ValidString(key) {
 		return key, "", err
 	}
 	if !isText(key) {
@@ -95,7 +96,8 @@ func (tx Tx) garbledName(ctx context.Context, key string) (string, error) {
 		return "", errUnknownAnswer(string(digits))
 	}
 	isFaithful := string(echo) == key || string(name) == key
-	if !isFaithful || !utf8.Valid(name) || len(name) > keyMax {
+	isStorable := utf8.ValidString(strings.ReplaceAll(string(name), "\xed", "\xee")) // MariaDB also takes surrogates
+	if !isFaithful || !isStorable || len(name) > keyMax {
 		return "", nil
 	}
 	return string(name), nil

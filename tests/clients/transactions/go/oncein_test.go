@@ -147,6 +147,11 @@ func TestMarksThatWereStoredAsTextAreDone(t *testing.T) {
 			t.expectFound(latin1, t.name+"ä\x00")
 			t.expectFound(latin1, t.name+"\xff")
 		}
+		var version string
+		t.expect(t.judge.QueryRow("SELECT version()").Scan(&version), nil)
+		if strings.Contains(version, "MariaDB") {
+			t.expectFound(t.judge, t.name+"\xed\xa0\x80") // a surrogate
+		}
 	})
 }
 

@@ -78,7 +78,8 @@ func TestAMissingRoutineAsksForTheInstaller(t *testing.T) {
 				t.run("DROP PROCEDURE holdfast_%s", routine)
 			}
 		} else {
-			t.run("DROP FUNCTION holdfast_open, holdfast_join, holdfast_lock(text, bigint)")
+			t.run("DROP FUNCTION holdfast_open, holdfast_join")
+			t.run("DROP FUNCTION holdfast_lock(text, bigint), holdfast_lock(text[], bigint)")
 		}
 		pool := t.openPoolOfOne()
 		command := fmt.Sprint("holdfast schema --guards ", t.server.dialect())
