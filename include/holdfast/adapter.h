@@ -35,8 +35,7 @@ typedef struct hf_db_adapter {
      * share their round trips with another statement. NULL: it does not. */
     bool (*takes_scripts)(void *connection);
 
-    /* Names the server, the database and the account, as snprintf() would. For up to a minute, the library remembers
-     * under this name that a database on MySQL has an older schema. NULL: each call finds that out anew. */
+    /* The library does not call this. Leave it NULL. */
     void (*identify)(void *connection, char *name, size_t size);
 
     /* Cuts a connection that has refused to roll back, so that nobody can commit its transaction. May be NULL. */

@@ -191,19 +191,6 @@ static inline bool hf__mysql_takes_scripts(void *connection)
     return (((MYSQL *)connection)->client_flag & CLIENT_MULTI_STATEMENTS) != 0;
 }
 
-static inline const char *hf__mysql_or_empty(const char *text)
-{
-    return text != NULL ? text : "";
-}
-
-static inline void hf__mysql_identify(void *connection, char *name, size_t size)
-{
-    const MYSQL *mysql = (MYSQL *)connection;
-
-    snprintf(name, size, "%s@%s:%u:%s/%s", hf__mysql_or_empty(mysql->user), hf__mysql_or_empty(mysql->host),
-             mysql->port, hf__mysql_or_empty(mysql->unix_socket), hf__mysql_or_empty(mysql->db));
-}
-
 static inline void hf__mysql_disconnect(void *connection)
 {
     MYSQL *mysql = (MYSQL *)connection;
@@ -229,7 +216,7 @@ static inline hf_db hf_mysql(MYSQL *mysql)
                                           hf__mysql_execute,
                                           hf__mysql_in_transaction,
                                           hf__mysql_takes_scripts,
-                                          hf__mysql_identify,
+                                          NULL,
                                           hf__mysql_disconnect,
                                           NULL,
                                           NULL};

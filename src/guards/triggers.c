@@ -275,22 +275,12 @@ static void put_trial(hf__buffer *sql, const hf__rule *rule)
     }
 }
 
-/* The schema of 0.7.0 lacks the procedure that waits in turns. There, one wait may last as long as all turns would. */
 static void put_wait(hf__buffer *sql, const char *table)
 {
-    put(sql, "SET @holdfast_table = ");
+    put(sql, "CALL holdfast_await_table(");
     put_text(sql, table);
-    end_statement(sql, ", @holdfast_wait = (\n"
-                       "    SELECT IF(COUNT(*) > 0, 'CALL holdfast_await_table(@holdfast_table)', 'DO 0')\n"
-                       "    FROM information_schema.routines\n"
-                       "    WHERE routine_schema = DATABASE() AND routine_name = 'holdfast_await_table')");
-    end_statement(sql, "PREPARE holdfast_wait FROM @holdfast_wait");
-    end_statement(sql, "EXECUTE holdfast_wait");
-    end_statement(sql, "DEALLOCATE PREPARE holdfast_wait");
+    end_statement(sql, ")");
     end_statement(sql, hf_guard_statement("mysql", "limit_wait"));
-    end_statement(sql, "SET lock_wait_timeout = IF(@holdfast_wait = 'DO 0' AND @holdfast_own_wait = "
-                       "@@global.lock_wait_timeout,\n"
-                       "    CAST(LEAST(@holdfast_own_wait, 60) AS UNSIGNED), @@lock_wait_timeout)");
 }
 
 static void put_script(hf__buffer *sql, const hf__rule *rule)

@@ -2,6 +2,6 @@
 target_sources(holdfast_objects PRIVATE
   values/digests.c values/hex.c values/result.c values/text.c
   session/errors.c session/occupancy.c session/reply.c session/session.c session/wait.c
-  dialects/dialects.c dialects/lock.c dialects/missing.c dialects/mysql.c dialects/permission.c
+  dialects/dialects.c dialects/lock.c dialects/mysql.c dialects/permission.c
   dialects/postgresql.c dialects/scope.c dialects/sqlite.c
   attempt.c lock_in.c locks.c plan.c schema.c transact.c work.c)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* hf_lock_in(): its arguments, its work, and the time for which it permits writes. */
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/error.h"
@@ -112,8 +113,7 @@ static int run_on_mysql(lock_plan *plan)
     if (plan->outer != NULL)
         plan->call.permissions = kept != NULL ? list : &for_transact;
     int status = lock_and_work(plan);
-    if (for_transact != NULL) /* whose commit or rollback takes all permissions back */
-        hf__permission_free(for_transact);
+    free(for_transact); /* the commit or rollback of hf_transact() takes all permissions back */
     return status;
 }
 

@@ -27,15 +27,13 @@ enum {
 };
 
 /* The procedures that a client calls with its own rights, without their prefix. */
-static const char of_transactions[] = " begin end commit confirm recheck open close undo ";
-static const char of_take_over[] =
-    " begin_v2 join_v2 open_v2 await_outside end_silent earlier_holder mark_name open_mark refuse silence ";
-static const char of_locks[] = " lock end_silent_holders digests lock_holder ";
-static const char of_enter_leave[] = " enter leave ";
+static const char of_transactions[] = " begin begin_v2 end commit confirm recheck join_v2 open open_v2 close undo "
+                                      "await_outside end_silent earlier_holder mark_name open_mark refuse silence ";
+static const char of_locks[] = " lock enter leave end_silent_holders digests lock_holder ";
 
 typedef struct procedures {
     hf__names missing, altered, outdated, newer, hidden;
-    hf__names denied, denied_take_over, denied_locks, denied_enter_leave;
+    hf__names denied, denied_locks;
 } procedures;
 
 static int error_of(hf__exam *exam, const char *before, const char *name, const char *after)
@@ -145,12 +143,8 @@ static void find_procedure(hf__exam *exam, const hf__object *procedure, procedur
         compare_body(exam, procedure, found);
     if (error == CALL_DENIED && is_among(procedure->name, of_transactions))
         hf__names_add(&found->denied, procedure->name);
-    if (error == CALL_DENIED && is_among(procedure->name, of_take_over))
-        hf__names_add(&found->denied_take_over, procedure->name);
     if (error == CALL_DENIED && is_among(procedure->name, of_locks))
         hf__names_add(&found->denied_locks, procedure->name);
-    if (error == CALL_DENIED && is_among(procedure->name, of_enter_leave))
-        hf__names_add(&found->denied_enter_leave, procedure->name);
 }
 
 static void report_schema(hf__exam *exam, const procedures *found)
@@ -167,11 +161,10 @@ static void report_schema(hf__exam *exam, const procedures *found)
                    found->hidden.count);
 }
 
-/* Reads the setting of take-over into @silence, for checks.sql too. That call runs with the rights of its definer. */
-static bool takes_over(hf__exam *exam)
+/* Reads the setting of take-over into @silence, for checks.sql. That call runs with the rights of its definer. */
+static void read_silence(hf__exam *exam)
 {
-    int     error = error_of(exam, "CALL", "holdfast_silence", "(@silence)");
-    int64_t seconds = 0;
+    int error = error_of(exam, "CALL", "holdfast_silence", "(@silence)");
 
     if (error == NO_DEFINER || error == NO_LOGIN)
         hf__report(
@@ -180,7 +173,6 @@ static bool takes_over(hf__exam *exam)
     if (error != 0 &&
         error_of(exam, "SELECT COALESCE(MAX(seconds), 0) INTO @silence FROM", "holdfast_take_over", "") == NO_TABLE)
         error_of(exam, "SET", "@silence", " = 0");
-    return hf__exam_try(exam, "SELECT @silence", hf__sql_number_row, &seconds) && seconds > 0;
 }
 
 static bool may_read(hf__exam *exam, const char *table)
@@ -192,35 +184,20 @@ static bool may_read(hf__exam *exam, const char *table)
  * begins with ROLLBACK unchanged. */
 static void run_trials(hf__exam *exam, const procedures *found)
 {
-    const char *trial = found->denied_take_over.count == 0 ? "try_begin_v2" : "try_begin";
-
     hf__exam_try(exam, "ROLLBACK; SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ", NULL, NULL);
-    if (!hf__try_guard(exam, trial))
+    if (!hf__try_guard(exam, "try_guard"))
         return;
-    hf__try_grant(exam, trial);
+    hf__try_grant(exam, "try_guard");
     if (found->denied_locks.count == 0)
-        hf__try_lock(exam, found->denied_enter_leave.count == 0 ? "try_enter_leave" : "try_lock");
-}
-
-/* With neither right, clients lock as on the schema of 0.8. With only holdfast_enter, they get no proof. */
-static void report_enter_leave(hf__exam *exam, const hf__names *denied)
-{
-    if (denied->count == 1)
-        hf__names_report(denied, exam, HF_NOTABLE, "locks", "for transaction locks, this account lacks EXECUTE on",
-                         "grant it");
-    else
-        hf__names_report(denied, exam, HF_NOTABLE, "rights",
-                         "a transaction lock needs more requests, because this account lacks EXECUTE on", "grant it");
+        hf__try_lock(exam, "try_lock");
 }
 
 static void check_rights(hf__exam *exam, const procedures *found)
 {
     hf__names_report(&found->denied, exam, HF_DANGER, "rights", "this account lacks EXECUTE on", "grant it");
-    hf__names_report(&found->denied_take_over, exam, takes_over(exam) ? HF_DANGER : HF_NOTABLE, "rights",
-                     "for take-over, this account lacks EXECUTE on", "grant it");
+    read_silence(exam);
     hf__names_report(&found->denied_locks, exam, HF_NOTABLE, "locks",
                      "for transaction locks, this account lacks EXECUTE on", "grant it");
-    report_enter_leave(exam, &found->denied_enter_leave);
     if (!may_read(exam, "holdfast_done"))
         hf__report(&exam->findings, HF_DANGER, "rights",
                    "this account lacks SELECT on holdfast_done; install the schema if the database is new, and grant "

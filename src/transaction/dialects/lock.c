@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <holdfast/guard.h>
@@ -94,7 +95,7 @@ int hf__lock_leave_on_mysql(hf__session *session, hf__permission **list, const h
         if (!hf__permission_leave(last, session, status == HF_OK && *list == kept, &error) &&
             (status == HF_OK || status == HF_BUSY)) /* after these two, the caller may go on */
             status = fail_afterwards(session, &error);
-        hf__permission_free(last);
+        free(last);
     }
     return status;
 }
@@ -156,7 +157,7 @@ static int enter(const hf__lock_call *call, int64_t wait_ms, bool *needs_take_ov
         return hf__lock_leave_on_mysql(session, &permission, NULL, status);
     }
     if (call->permissions == NULL) {
-        hf__permission_free(permission);
+        free(permission);
     } else {
         permission->earlier = *call->permissions;
         *call->permissions = permission;
@@ -171,8 +172,6 @@ int hf__lock_in_mysql(const hf__lock_call *call)
     hf_error *err = &call->session->err;
     bool      needs_take_over = false;
 
-    if (call->scope != NULL)
-        call->scope->has_locked = true;
     int status = enter(call, call->wait_ms, &needs_take_over);
     if (!needs_take_over)
         return status;

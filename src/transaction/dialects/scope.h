@@ -31,12 +31,10 @@ typedef struct hf__scope {
     int64_t      wait_ms; /* of the opening, for other transactions */
     char         nonce[HF_ID_HEX];
 
-    bool       is_done;         /* the opening has found the key's work done */
-    hf__buffer result;          /* in its stored form */
-    hf__buffer sql;             /* the statement that is being built */
-    bool       uses_older_pair; /* on MySQL: holdfast_open and holdfast_close */
-    bool       has_locked;      /* on MySQL: the work has called hf_lock_in() */
-    hf__buffer blocked;         /* on MySQL: the digests whose holders take-over examines after the rollback */
+    bool       is_done; /* the opening has found the key's work done */
+    hf__buffer result;  /* in its stored form */
+    hf__buffer sql;     /* the statement that is being built */
+    hf__buffer blocked; /* on MySQL: the digests whose holders take-over examines after the rollback */
 
     char awaited[HF_SHOWN_NAMES]; /* the locks that a warning of take-over names */
 } hf__scope;

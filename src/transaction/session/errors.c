@@ -13,6 +13,7 @@
 enum { MYSQL_ROW_CHANGED = 1020, MYSQL_LOCK_TIMEOUT = 1205, MYSQL_NO_ROUTINE = 1305, MYSQL_ROUTINE_DENIED = 1370 };
 enum { MYSQL_NO_DEFINER = 1449, MYSQL_KILLED = 1927, MYSQL_GONE = 2006, MYSQL_LOST = 2013 };
 enum { MYSQL_TABLE_DENIED = 1142, MYSQL_NO_TABLE = 1146, MYSQL_REFUSALS = 31000 };
+enum { MYSQL_DATABASE_DENIED = 1044, MYSQL_READ_ONLY = 1290 };
 enum { SQLITE_BUSY = 5, SQLITE_NOMEM = 7, SQLITE_CONSTRAINT = 19 };
 
 /* Keeps the message's first line. The others quote the statement. */
@@ -60,7 +61,8 @@ static bool is_refusal(const hf__sql_error *error, const char *code)
 /* MySQL has the same number for a missing routine. */
 static bool is_missing_savepoint(const hf__sql_error *error)
 {
-    return (is_mysql(error, MYSQL_NO_ROUTINE) && says(error, "SAVEPOINT")) || says(error, "no such savepoint");
+    return (is_mysql(error, MYSQL_NO_ROUTINE) && says(error, "SAVEPOINT")) || has_state(error, "3B001") ||
+           says(error, "no such savepoint");
 }
 
 static bool is_conflict(const hf__sql_error *error)
@@ -73,12 +75,22 @@ static bool is_timeout(const hf__sql_error *error)
     return has_state(error, "55P03") || is_mysql(error, MYSQL_LOCK_TIMEOUT) || is_sqlite(error, SQLITE_BUSY);
 }
 
-bool hf__sql_error_is_missing_schema(const hf__sql_error *error)
+/* Whether a routine or a table of Holdfast is missing. */
+static bool is_missing(const hf__sql_error *error)
 {
-    if (is_missing_savepoint(error))
-        return false;
-    return says(error, "holdfast_") && (has_state(error, "42883") || is_mysql(error, MYSQL_NO_ROUTINE) ||
-                                        is_mysql(error, MYSQL_ROUTINE_DENIED) || says(error, "no such table"));
+    return says(error, "holdfast_") && !is_missing_savepoint(error) &&
+           (has_state(error, "42883") || has_state(error, "42P01") || is_mysql(error, MYSQL_NO_ROUTINE) ||
+            is_mysql(error, MYSQL_NO_TABLE) || says(error, "no such table"));
+}
+
+static bool is_denied(const hf__sql_error *error)
+{
+    return has_state(error, "42501") || is_mysql(error, MYSQL_ROUTINE_DENIED) || is_mysql(error, MYSQL_TABLE_DENIED);
+}
+
+static bool is_read_only(const hf__sql_error *error)
+{
+    return has_state(error, "25006");
 }
 
 /* PgBouncer has one SQLSTATE for all its errors. */
@@ -156,17 +168,23 @@ int hf__sql_error_of_own(const hf__sql_error *error, hf_error *err)
         return report(error, HF_STALE, "the guard has refused this holder", err);
     if (is_timeout(error))
         return report_timeout(error, err);
-    if (hf__sql_error_is_missing_schema(error))
-        return report(error, HF_ETRANSACTION, "the schema is missing, old or not granted; see hf_install_guards()",
+    if (is_missing(error))
+        return report(error, HF_ETRANSACTION,
+                      "the schema is missing or old; its owner must call hf_install_guards(), or apply the script of "
+                      "`holdfast schema --guards`",
                       err);
+    if (is_denied(error) && says(error, "holdfast_"))
+        return report(error, HF_ETRANSACTION, "grant this account the rights that docs/operation/schema.md lists", err);
     if (is_refusal(error, "LK014") || is_refusal(error, "LK015"))
         return report(error, HF_ETRANSACTION, "the schema needs a repair", err);
     if (is_mysql(error, MYSQL_NO_DEFINER))
-        return report(error, HF_EDATABASE, "create the definer, and grant it rights on this database", err);
-    if (says(error, "holdfast_") && (has_state(error, "42P01") || is_mysql(error, MYSQL_NO_TABLE)))
-        return report(error, HF_EDATABASE, "a table of the schema is missing; see hf_install_guards()", err);
-    if (says(error, "holdfast_") && (has_state(error, "42501") || is_mysql(error, MYSQL_TABLE_DENIED)))
-        return report(error, HF_EDATABASE, "grant this account the rights that docs/operation/schema.md lists", err);
+        return report(error, HF_ETRANSACTION, "create the definer, and grant it rights on this database", err);
+    if (is_refusal(error, "LK003"))
+        return says(error, "this key has no open mark")
+                   ? report(error, HF_ETRANSACTION, "the transaction has ended too early", err)
+                   : report(error, HF_EINVALID, "the database has refused an argument", err);
+    if (is_read_only(error))
+        return report(error, HF_ETRANSACTION, "the transaction is read-only; use a writable one, on the primary", err);
     if (has_state(error, "25P02"))
         return report(error, HF_ETRANSACTION, "the work has ignored the error of a statement", err);
     if (is_refusal(error, "LK016"))
@@ -175,6 +193,14 @@ int hf__sql_error_of_own(const hf__sql_error *error, hf_error *err)
         has_state(error, "25000"))
         return report(error, HF_ETRANSACTION, "the transaction has ended too early", err);
     return hf__sql_error_of_work(error, err);
+}
+
+int hf__sql_error_of_install(const hf__sql_error *error, hf_error *err)
+{
+    if (is_denied(error) || is_read_only(error) || is_mysql(error, MYSQL_DATABASE_DENIED) ||
+        is_mysql(error, MYSQL_READ_ONLY))
+        return report(error, HF_ETRANSACTION, "cannot install the schema; its owner must do that, on the primary", err);
+    return hf__sql_error_of_own(error, err);
 }
 
 int hf__sql_error_of_commit(const hf__sql_error *error, hf_error *err)
@@ -204,8 +230,5 @@ int hf__sql_error_of_lock(const hf__sql_error *error, const char *names, hf_erro
         return report_lock(&shown, HF_RETRY, names, "after this conflict, start the whole transaction over", err);
     if (is_refusal(error, "LK004"))
         return report_lock(error, HF_ETRANSACTION, names, "no transaction is open; begin one first", err);
-    if (hf__sql_error_is_missing_schema(error) || (has_state(error, "42501") && says(error, "holdfast_lock")))
-        return report_lock(error, HF_ETRANSACTION, names,
-                           "install the schema again with hf_install_guards(), and grant holdfast_lock", err);
     return hf__sql_error_of_own(error, err);
 }

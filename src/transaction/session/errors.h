@@ -13,9 +13,6 @@ typedef struct hf__sql_error {
 
 void hf__sql_error_set(hf__sql_error *error, const char *sqlstate, int number, const char *message);
 
-/* Whether a routine or a table of Holdfast is missing, or not granted. */
-bool hf__sql_error_is_missing_schema(const hf__sql_error *error);
-
 /* Whether its code says that an open connection was lost. */
 bool hf__sql_error_is_lost_connection(const hf__sql_error *error);
 
@@ -30,6 +27,9 @@ void hf__report_take_over(const char *ended, const char *names);
 int hf__sql_error_of_work(const hf__sql_error *error, hf_error *err);
 int hf__sql_error_of_own(const hf__sql_error *error, hf_error *err);
 int hf__sql_error_of_commit(const hf__sql_error *error, hf_error *err);
+
+/* The same for a statement of the installation. */
+int hf__sql_error_of_install(const hf__sql_error *error, hf_error *err);
 
 /* The same for holdfast_lock. `names` are as a message shows them. */
 int hf__sql_error_of_lock(const hf__sql_error *error, const char *names, hf_error *err);

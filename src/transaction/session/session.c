@@ -115,13 +115,20 @@ void hf__session_note_take_over(hf__session *session, const hf__sql_error *error
                  "see docs/operation/take-over.md");
 }
 
+int hf__session_run_install(hf__session *session, const char *sql)
+{
+    if (hf__session_try(session, sql, NULL, 0))
+        return HF_OK;
+    return hf__sql_error_of_install(&session->reply.error, &session->err);
+}
+
 int hf__session_run_schema(hf__session *session)
 {
     const char *sql;
     int         status = HF_OK;
 
     for (size_t i = 0; status == HF_OK && (sql = hf_guard_schema(session->adapter.dialect, i)) != NULL; i++)
-        status = hf__session_run(session, sql);
+        status = hf__session_run_install(session, sql);
     return status;
 }
 

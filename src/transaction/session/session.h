@@ -54,6 +54,9 @@ void hf__session_note_take_over(hf__session *session, const hf__sql_error *error
 /* Sends the statements of hf_guard_schema(). */
 int hf__session_run_schema(hf__session *session);
 
+/* Runs one of those statements. */
+int hf__session_run_install(hf__session *session, const char *sql);
+
 /* Rolls back if a transaction is open. */
 void hf__session_roll_back(hf__session *session);
 

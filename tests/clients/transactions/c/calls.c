@@ -400,38 +400,6 @@ static void no_setting_changes_how_a_transaction_begins_or_ends(void **state)
     assert_null(driver_send(db, "SET sql_mode = DEFAULT"));
 }
 
-static int new_pair_calls;
-
-static void count_new_pair(void *connection, const char *sql, const hf_param params[], size_t count, hf_reply *reply)
-{
-    new_pair_calls += strstr(sql, "CALL holdfast_begin") != NULL;
-    db.adapter->execute(connection, sql, params, count, reply);
-}
-
-static int new_pair_calls_in(int transactions)
-{
-    hf_db_adapter counting = *db.adapter;
-
-    counting.execute = count_new_pair;
-    new_pair_calls = 0;
-    while (transactions-- > 0)
-        expect(HF_OK, hf_transact(client, HF_NAMES("a"), WAIT_MS, (hf_db){&counting, db.connection}, add_item, NULL,
-                                  NULL, NULL, &err));
-    return new_pair_calls;
-}
-
-static void an_older_schema_is_remembered_until_the_install(void **state)
-{
-    (void)state;
-    if (!dialect_is("mysql"))
-        return;
-    assert_null(driver_send(db, "DROP PROCEDURE holdfast_begin_v2"));
-    assert_null(driver_send(db, "DROP PROCEDURE holdfast_begin"));
-    assert_in_range(new_pair_calls_in(5), 2, 4); /* a minute may end */
-    expect(HF_OK, hf_install_guards(db, &err));
-    assert_int_equal(new_pair_calls_in(5), 5);
-}
-
 static int read_number(hf_tx *tx, void *sql)
 {
     hf_tx_sql(tx, sql, NULL, 0);
@@ -550,7 +518,6 @@ int main(int argc, char *argv[])
         cmocka_unit_test_setup(a_stop_ends_the_wait_for_a_key_or_a_lock, clear),
         cmocka_unit_test_setup(bad_arguments_are_refused, clear),
         cmocka_unit_test_setup(no_setting_changes_how_a_transaction_begins_or_ends, clear),
-        cmocka_unit_test_setup(an_older_schema_is_remembered_until_the_install, clear),
         cmocka_unit_test_setup(a_key_can_stay_done_for_ever, clear),
         cmocka_unit_test_setup(the_installer_turns_take_over_on, clear),
         cmocka_unit_test_setup(each_allocation_may_fail, clear),

@@ -23,7 +23,7 @@ static bool has(json_t *vector, const char *name, const char *text)
 
 static void check(json_t *vector)
 {
-    bool          has_code = !has(vector, "code", "") && strchr(text_of(vector, "no_code_in"), 'c') == NULL;
+    bool          has_code = !has(vector, "code", "");
     int           number = (int)json_integer_value(json_object_get(vector, "number"));
     hf__sql_error error;
     hf_error      err;
@@ -35,8 +35,6 @@ static void check(json_t *vector)
     assert_non_null(strstr(err.text, text_of(vector, "advice")));
     if (!has(vector, "wrong_advice", ""))
         assert_null(strstr(err.text, text_of(vector, "wrong_advice")));
-    if (has(vector, "dialect", "mysql"))
-        assert_int_equal(hf__sql_error_is_missing_schema(&error), has(vector, "next", "fall back"));
     assert_int_equal(hf__sql_error_is_lost_connection(&error), has(vector, "next", "note take-over"));
 }
 

@@ -117,12 +117,12 @@ static void expect_rows_after_a_lock(hf_db locked)
 
 static void a_lock_keeps_the_rows_that_its_work_has_left_to_read(void **state)
 {
-    hf_db_adapter of_0_8 = *hf_libpq(db).adapter;
+    hf_db_adapter never_ready = *hf_libpq(db).adapter;
 
     (void)state;
-    of_0_8.size = offsetof(hf_db_adapter, is_ready);
+    never_ready.is_ready = NULL;
     expect_rows_after_a_lock(hf_libpq(db));
-    expect_rows_after_a_lock((hf_db){&of_0_8, db});
+    expect_rows_after_a_lock((hf_db){&never_ready, db});
 }
 
 int main(int argc, char *argv[])

@@ -383,17 +383,6 @@ static void a_holder_that_was_ended_gets_an_error_and_no_signal(void **state)
     driver_close(spare);
 }
 
-static void the_older_pair_leaves_no_permission(void **state)
-{
-    (void)state;
-    if (!dialect_is("mysql"))
-        return;
-    must_send(db, "DROP PROCEDURE holdfast_begin");
-    expect(HF_OK, with_key(db, nest, NULL));
-    expect_no_permission(DEPOSIT("a"));
-    expect(HF_OK, hf_install_guards(db, &err));
-}
-
 /* The address sanitizer finds the leaks of memory. */
 static void each_allocation_may_fail(void **state)
 {
@@ -412,19 +401,6 @@ static void each_allocation_may_fail(void **state)
     assert_true(n > 6);
 }
 
-static void the_schema_of_0_8_gets_the_same_steps(void **state)
-{
-    if (!dialect_is("mysql"))
-        return;
-    must_send(db, "DROP PROCEDURE holdfast_enter");
-    the_lock_outlasts_its_work_and_ends_with_the_transaction(state);
-    reconnect(state);
-    an_inner_call_keeps_the_permission_of_the_outer(state);
-    a_work_that_has_lost_the_lock_is_no_success(state);
-    each_allocation_may_fail(state);
-    expect(HF_OK, hf_install_guards(db, &err));
-}
-
 static int set_up(void **state)
 {
     (void)state;
@@ -434,7 +410,7 @@ static int set_up(void **state)
     rival = driver_connect(url, NULL);
     must_send(db, "BEGIN");
     expect(HF_ETRANSACTION, lock("a", 0, NULL, NULL));
-    expect_text("install the schema again");
+    expect_text("holdfast schema --guards");
     must_send(db, "ROLLBACK");
     expect(HF_OK, hf_install_guards(db, &err));
     must_send(db, "CREATE TABLE account (id VARCHAR(9) PRIMARY KEY, balance INT)");
@@ -471,9 +447,7 @@ int main(int argc, char *argv[])
         cmocka_unit_test_setup(mysql_needs_no_begin_without_autocommit, reconnect),
         cmocka_unit_test_setup(mysql_says_what_keeps_it_from_taking_over, reconnect),
         cmocka_unit_test_setup(a_holder_that_was_ended_gets_an_error_and_no_signal, reconnect),
-        cmocka_unit_test_setup(the_older_pair_leaves_no_permission, reconnect),
         cmocka_unit_test_setup(each_allocation_may_fail, reconnect),
-        cmocka_unit_test_setup(the_schema_of_0_8_gets_the_same_steps, reconnect),
     };
 
     remove("bank.db");
