@@ -2,7 +2,7 @@
 target_sources(holdfast_objects PRIVATE protocol/config.c protocol/cursor.c protocol/layout.c protocol/protobuf.c
                                         protocol/queue.c protocol/txn.c)
 target_sources(holdfast_objects PRIVATE net/channel.c net/connection.c net/http.c net/errors.c net/grpc.c net/race.c)
-target_sources(holdfast_objects PRIVATE session/claim.c session/deletes.c session/history.c session/lease.c
+target_sources(holdfast_objects PRIVATE session/claim.c session/deletes.c session/lease.c
                                         session/operation.c session/overdue.c session/session.c session/timer.c
                                         session/watches.c)
 target_sources(holdfast_objects PRIVATE locks/attempt.c locks/once.c locks/release.c locks/renew.c locks/stay.c

@@ -9,7 +9,6 @@
 #include "lib/server.h"
 
 #define SHORT_MS 3000
-#define TOKEN_MS 12000 /* the checks after a restart must fit into it */
 
 static etcd_server  server;
 static atomic_llong skew_ms;
@@ -66,6 +65,16 @@ static bool count_mark(const hf_mark *mark, void *count)
     return true;
 }
 
+/* A key must end without the help of the server's history. */
+static void compact_history(void)
+{
+    hf__buffer txn = {0}, request = {0};
+
+    hf__etcd_put(&txn, "compacted", 0, 0);
+    hf__pb_add_int(&request, 1, hf__etcd_revision(raw_call(&server, "KV/Txn", &txn, WAIT_MS)));
+    assert_int_not_equal(raw_call(&server, "KV/Compact", &request, WAIT_MS).len, 0);
+}
+
 static void keys_end_at_their_recorded_time(void **state)
 {
     char     token[HF_TOKEN_SIZE];
@@ -74,6 +83,7 @@ static void keys_end_at_their_recorded_time(void **state)
 
     (void)state;
     leave_keys("ended", SHORT_MS, token);
+    compact_history();
     restart_after(SHORT_MS + 6000); /* roundings, and slow replies about the time */
     hf_client *client = open_folder("ended");
     must_hold(client, NULL, 0, 0);
@@ -84,58 +94,6 @@ static void keys_end_at_their_recorded_time(void **state)
     must_acquire(once_of(client, 0), HF_NOWAIT);
     must_acquire(mutex_of(client, "token"), HF_NOWAIT);
     must_acquire(mutex_of(client, "kept"), HF_NOWAIT);
-}
-
-/* Opens or closes a session as Holdfast 0.1 does: its guard has no value. Returns the revision. */
-static int64_t old_session(const char *folder, bool opens)
-{
-    hf__buffer txn = {0};
-    char       key[100];
-
-    snprintf(key, sizeof key, "%s/_holdfast/clients/%032d", folder, 1);
-    if (opens)
-        hf__etcd_put(&txn, key, 0, 0);
-    else
-        hf__etcd_delete(&txn, HF__THEN, key);
-    hf__bytes reply = raw_call(&server, "KV/Txn", &txn, WAIT_MS);
-    assert_true(hf__etcd_succeeded(reply));
-    return hf__etcd_revision(reply);
-}
-
-static void compact(int64_t revision)
-{
-    hf__buffer request = {0};
-
-    hf__pb_add_int(&request, 1, revision);
-    assert_int_not_equal(raw_call(&server, "KV/Compact", &request, WAIT_MS).len, 0);
-}
-
-static int try_token(const char *folder)
-{
-    return hf_acquire(mutex_of(open_folder(folder), "token"), HF_NOWAIT, NULL, NULL);
-}
-
-static void a_token_stays_while_an_old_client_may_rely_on_it(void **state)
-{
-    char token[HF_TOKEN_SIZE];
-
-    (void)state;
-    old_session("before", true);
-    old_session("during", true);
-    leave_keys("compacted", TOKEN_MS, token);
-    compact(old_session("before", false));
-    leave_keys("before", TOKEN_MS, token);
-    leave_keys("during", TOKEN_MS, token);
-    leave_keys("after", TOKEN_MS, token);
-    old_session("during", false);
-    old_session("after", true);
-    old_session("after", false);
-    restart_after(TOKEN_MS + 6000);
-    assert_status(HF_BUSY, try_token("compacted"));
-    assert_status(HF_BUSY, try_token("during"));
-    assert_status(HF_BUSY, try_token("after"));
-    must_hold(open_folder("after"), "token", 1, 0);
-    assert_status(HF_OK, try_token("before"));
 }
 
 static void wrong_clocks_neither_shorten_nor_extend_a_key(void **state)
@@ -161,7 +119,6 @@ int main(void)
     static const hf__clock  skewed = {now_us, skewed_wall_us};
     const struct CMUnitTest tests[] = {
         CASE(keys_end_at_their_recorded_time),
-        CASE(a_token_stays_while_an_old_client_may_rely_on_it),
         CASE(wrong_clocks_neither_shorten_nor_extend_a_key),
     };
 

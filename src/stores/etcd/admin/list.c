@@ -63,7 +63,7 @@ static void add_claim(reading *r, hf__bytes name, const hf__etcd_entry *claim)
     if (value->kind != 0)
         entry.fence = value->fence != 0 ? value->fence : claim->modified;
     hf__id_hex(&value->id, entry.claim);
-    if (!hf__etcd_entry_is_overdue(r->op, claim))
+    if (!hf__etcd_is_overdue(r->op, value))
         hf__listing_add_claim(&r->listing, &entry, claim->created);
 }
 
@@ -113,7 +113,7 @@ static void add_mark(reading *r, const hf__etcd_kv *kv)
     hf__bytes      name = kv->key;
     hf_mark        mark;
 
-    if (!hf__etcd_value_read(&key.value, kv->value) || !cut_prefix(r, &name) || hf__etcd_entry_is_overdue(r->op, &key))
+    if (!hf__etcd_value_read(&key.value, kv->value) || !cut_prefix(r, &name) || hf__etcd_is_overdue(r->op, &key.value))
         return;
     hf__etcd_correct_times(r->op, &key.value);
     mark = hf__etcd_mark_of(&key.value).info;

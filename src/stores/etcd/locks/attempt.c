@@ -265,11 +265,11 @@ static int remove_overdue(attempt *a)
 
     for (size_t i = 0; i < op->queue.count && status == HF_OK; i++) {
         const hf__etcd_entry *entry = &op->queue.entries[i];
-        if (!hf__etcd_entry_is_overdue(op, entry))
+        if (!hf__etcd_is_overdue(op, &entry->value))
             continue;
         found = true;
         hf__etcd_claim_key(&key, op->etcd->config.folder, a->request->claim->name, entry->suffix);
-        status = hf__etcd_end_overdue(op, key.text, entry);
+        status = hf__etcd_delete_unchanged(op, key.text, entry->modified);
     }
     return status == HF_OK && found ? AGAIN : status;
 }

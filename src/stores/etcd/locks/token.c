@@ -5,7 +5,6 @@
 #include <sys/param.h>
 
 #include "base/time/clock.h"
-#include "stores/etcd/session/history.h"
 #include "stores/etcd/session/lease.h"
 #include "stores/etcd/session/overdue.h"
 
@@ -16,7 +15,6 @@ typedef struct token {
     hf__etcd_entry *entry; /* NULL: the grant has ended */
     hf__etcd_key    key;
     int64_t         left_ms;
-    int64_t         restarted_ms; /* the rest of its lease, if that outlasts its recorded end; otherwise 0 */
 } token;
 
 /* The writer's wall clock supplies the fraction of a second, but only if it agrees with the server. */
@@ -42,7 +40,6 @@ static int find(hf__etcd_op *op, const hf_claim *claim, token *t)
         return HF_OK;
     t->entry = entry;
     t->left_ms = refine(&entry->value, limit_ms);
-    t->restarted_ms = server_ms > limit_ms ? server_ms : 0;
     hf__etcd_claim_key(&t->key, op->etcd->config.folder, claim->name, entry->suffix);
     return HF_OK;
 }
@@ -53,8 +50,6 @@ static int move(hf__etcd_op *op, token *t, int64_t lease_ms, bool *moved)
     hf__etcd_lease lease;
     int            status;
 
-    if (t->restarted_ms > lease_ms && hf__etcd_old_client_may_hold(op, t->entry))
-        lease_ms = t->restarted_ms;
     if ((status = hf__etcd_lease_grant(op, lease_ms + MARGIN_MS, &lease)) != HF_OK)
         return status;
     t->entry->value.lease_ms = lease_ms;

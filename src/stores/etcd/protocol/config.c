@@ -68,7 +68,7 @@ int hf__etcd_config_read(hf__etcd_config *config, const hf_url *url, int64_t wat
     /* By default a dead client's locks end with its watchdog's lease, as on other stores. */
     config->session_ms = MIN(MAX(watchdog_ms, DEFAULT_SESSION_MIN_MS), SESSION_MAX_MS);
     config->tls.http2 = true;
-    if ((status = hf__url_options_read(url, groups, "session password-file ca cert key tls-name", err)) != HF_OK ||
+    if ((status = hf__url_options_read(url, groups, err)) != HF_OK ||
         (status = read_folder(config, url, err)) != HF_OK || (status = read_tls(&config->tls, url, err)) != HF_OK ||
         (status = read_login(&config->login, url, err)) != HF_OK)
         return status;

@@ -29,8 +29,7 @@ enum field {
     DIGEST,
     RESULT,
     END_MS,
-    TERM,
-    TOKEN_AT
+    TERM /* 0.9.0 and earlier may write a field 20, so do not give it another meaning */
 };
 
 const char *hf__etcd_claim_key(hf__etcd_key *key, const char *folder, const char *name, const char *suffix)
@@ -103,7 +102,6 @@ void hf__etcd_put_value(hf__buffer *txn, const char *key, int64_t lease, const h
     hf__pb_add_nonzero(txn, TRIES, value->tries);
     hf__pb_add_nonzero(txn, END_MS, value->end_ms);
     hf__pb_add_nonzero(txn, TERM, value->term);
-    hf__pb_add_nonzero(txn, TOKEN_AT, value->token_at);
     if (value->state >= HF__ETCD_TRIED) {
         hf__pb_add_bytes(txn, DIGEST, (hf__bytes){(const char *)value->digest, sizeof value->digest});
         hf__pb_add_bytes(txn, RESULT, value->result);
@@ -169,7 +167,6 @@ bool hf__etcd_value_read(hf__etcd_value *value, hf__bytes bytes)
     value->tries = read_number(bytes, TRIES, 0, INT64_MAX - 1);
     value->end_ms = read_number(bytes, END_MS, 0, INT64_MAX / 2);
     value->term = hf__pb_int(bytes, TERM);
-    value->token_at = read_number(bytes, TOKEN_AT, 0, INT64_MAX);
     if (value->state < HF__ETCD_TRIED)
         return true;
     read_array(bytes, DIGEST, value->digest, sizeof value->digest);

@@ -4,7 +4,7 @@
  *
  *      NAME/<32 hex>                   a claim; the oldest key holds the lock
  *      NAME/<its lease in hex>         a claim of Go's concurrency.Mutex or of etcdctl lock
- *      _holdfast/clients/<32 hex>      the guard of a client; see session.h and history.h
+ *      _holdfast/clients/<32 hex>      the guard of a client; see session.h
  *      _holdfast/once/NAME             a mark
  */
 #ifndef HF_ETCD_PROTOCOL_LAYOUT_H
@@ -54,7 +54,6 @@ typedef struct hf__etcd_value {
     int64_t        written_ms; /* as read: on the writer's wall clock */
     int64_t        end_ms;     /* on the servers' wall clock; 0: only the lease ends the key */
     int64_t        term;       /* in which that lease was granted */
-    int64_t        token_at;   /* for a kept name that was an overdue token: the revision that wrote the token */
     int64_t        tries;
     unsigned char  digest[HF_DIGEST_SIZE];
     hf__bytes      result;

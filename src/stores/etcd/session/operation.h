@@ -6,17 +6,12 @@
 #include "stores/etcd/protocol/queue.h"
 #include "stores/etcd/session/state.h"
 
-typedef struct hf__etcd_span {
-    int64_t first, last; /* revisions */
-} hf__etcd_span;
-
 typedef struct hf__etcd_op {
     hf__etcd      *etcd;
     int64_t        begun_us;
     hf__etcd_call  call;
     hf__etcd_queue queue;
-    int64_t        term;    /* the Raft term in the last reply about keys or about the rest of a lease */
-    hf__etcd_span  all_new; /* history.c has found no client of 0.1 in it */
+    int64_t        term; /* the Raft term in the last reply about keys or about the rest of a lease */
 } hf__etcd_op;
 
 hf__etcd_op hf__etcd_op_make(hf__etcd *etcd, int64_t deadline_us, hf_error *err);

@@ -7,7 +7,6 @@
 
 #include "base/time/clock.h"
 #include "stores/etcd/net/http.h"
-#include "stores/etcd/session/history.h"
 
 #define CLOCK_VALID_MS 60000
 #define CLOCK_RETRY_MS 5000
@@ -75,29 +74,6 @@ bool hf__etcd_is_overdue(hf__etcd_op *op, const hf__etcd_value *value)
         return false;
     clock = server_clock(op);
     return clock.known && now_ms() + clock.min_offset_ms > value->end_ms;
-}
-
-bool hf__etcd_entry_is_overdue(hf__etcd_op *op, const hf__etcd_entry *entry)
-{
-    bool is_token = entry->value.state == HF__ETCD_DETACHED || entry->value.token_at != 0;
-
-    return hf__etcd_is_overdue(op, &entry->value) && !(is_token && hf__etcd_old_client_may_hold(op, entry));
-}
-
-/* A client of 0.1 may attach a token right after the history was read. So the token first becomes a kept name, which
- * no client can attach, and the history is read once more. */
-int hf__etcd_end_overdue(hf__etcd_op *op, const char *key, const hf__etcd_entry *entry)
-{
-    hf__etcd_value value = entry->value;
-
-    if (value.state != HF__ETCD_DETACHED)
-        return hf__etcd_delete_unchanged(op, key, entry->modified);
-    value.state = HF__ETCD_KEPT;
-    value.lease_ms = 0;
-    value.token_at = entry->modified;
-    hf__etcd_if_modified(&op->call.request, key, entry->modified);
-    hf__etcd_put_value(&op->call.request, key, entry->lease, &value);
-    return hf__etcd_commit(op);
 }
 
 int64_t hf__etcd_limit_to_end(hf__etcd_op *op, const hf__etcd_value *value, int64_t left_ms)

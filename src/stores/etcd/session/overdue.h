@@ -4,20 +4,16 @@
  *
  * A key is overdue if the Raft term has changed since its lease was granted, and its time is over both by the clients'
  * clocks and by the servers'. One wrong clock therefore never ends a key early. Without the servers' clock, only the
- * lease ends the key. The same holds for a token that a client of Holdfast 0.1 may have used (history.h).
+ * lease ends the key.
  */
 #ifndef HF_ETCD_SESSION_OVERDUE_H
 #define HF_ETCD_SESSION_OVERDUE_H
 
 #include "stores/etcd/session/operation.h"
 
-/* These may ask for the server's clock or history, but leave op->call as it is. */
+/* These may ask for the server's clock, but leave op->call as it is. */
 void hf__etcd_record_end(hf__etcd_op *op, hf__etcd_value *value, const hf__etcd_lease *lease);
 bool hf__etcd_is_overdue(hf__etcd_op *op, const hf__etcd_value *value);
-bool hf__etcd_entry_is_overdue(hf__etcd_op *op, const hf__etcd_entry *entry); /* also for tokens */
-
-/* Takes one step to remove an overdue claim, unless it has changed. The caller then reads the queue again. */
-int hf__etcd_end_overdue(hf__etcd_op *op, const char *key, const hf__etcd_entry *entry);
 
 /* Shortens the rest of a key's lease to the time for which no client finds the key overdue. */
 int64_t hf__etcd_limit_to_end(hf__etcd_op *op, const hf__etcd_value *value, int64_t left_ms);

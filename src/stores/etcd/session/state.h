@@ -41,7 +41,6 @@ typedef struct hf__etcd {
     int64_t             term;           /* the Raft term after the last of those calls; guarded by session_update */
     atomic_size_t       batch_size;     /* the most reads or deletes in one transaction */
     atomic_size_t       deletes;        /* in flight; see deletes.h */
-    _Atomic int64_t     unproven;       /* history.c has failed from this revision, and does not search from it again */
     hf__fair_mutex      clock_update;   /* guards `clock`; no other lock of the store is held with it */
     hf__etcd_clock      clock;
 
