@@ -416,7 +416,7 @@ typedef struct hf_store_ops {
     const char *(*where)(hf_store *store);
 
     /*
-     * The core reads these two only with HF_CAP_SHARED_INPUT, because the table of an older store ends before them.
+     * The core uses these two only with HF_CAP_SHARED_INPUT.
      *
      * share_input() is called at most once, with a lock of the core held. It returns a descriptor of the store's that
      * is readable when `fd` is, or when read_input() has work. If it cannot, it returns -1. read_input() completes the

@@ -81,7 +81,7 @@ static const hf__url_option options[] = {
 
 static int read_options(fields *to, const hf_url *url, hf_error *err)
 {
-    return hf__url_options_read(url, (const hf__option_group[]){{options, to, NULL}, {NULL}}, "count", err);
+    return hf__url_options_read(url, (const hf__option_group[]){{options, to, NULL}, {NULL}}, err);
 }
 
 static int check_options(const hf_url *url, hf_error *err)
@@ -195,7 +195,7 @@ static void every_spelling_sets_the_same_field(void **state)
 {
     static const char *const all[] = {
         "x:?create=yes&count=3&colour=blue&long-name=A", "x:?create=on&number=3&colour=BLUE&long_name=A",
-        "x:?Create=True&sky=3&longName=A&count=3", "x:?create=1&create=yes&count=3&count=junk&sky=3&LONGNAME=A"};
+        "x:?Create=True&sky=3&longName=A&count=3", "x:?create=1&create=yes&count=3&count=3&sky=3&LONGNAME=A"};
 
     (void)state;
     for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
@@ -219,6 +219,7 @@ static void a_refusal_gives_the_cause(void **state)
         {"x:?t=99", "from 100ms to 1d"},
         {"x:?sky=4", "\"sky\" of the x URL is too high"},
         {"x:?create=yes&create=no", "\"create\" different values"},
+        {"x:?count=3&count=4", "\"count\" different values"},
         {"x:?count=1&number=2", "\"count\" and \"number\""},
         {"x:?colour=red&sky=3", "\"colour\" and \"sky\""},
         {"x:?other=1", "its own are: epoch create count colour t long-name"},

@@ -250,15 +250,12 @@ static int read_option(parser *p, const hf__option_group *groups, const hf_url_p
     return refuse_name(p, groups, given);
 }
 
-int hf__url_options_read(const hf_url *url, const hf__option_group *groups, const char *may_repeat, hf_error *err)
+int hf__url_options_read(const hf_url *url, const hf__option_group *groups, hf_error *err)
 {
     parser p = {.url = url, .err = err};
     int    status = HF_OK;
 
-    for (size_t i = 0; i < url->param_count && status == HF_OK; i++) {
-        const hf_url_param *given = &url->params[i];
-        if (hf__url_param(url, given->key) == given->value || !is_spelled(given->key, may_repeat))
-            status = read_option(&p, groups, given);
-    }
+    for (size_t i = 0; i < url->param_count && status == HF_OK; i++)
+        status = read_option(&p, groups, &url->params[i]);
     return status;
 }

@@ -119,7 +119,7 @@ static int take_server_timeout(hf_client *client, hf_url *url, hf_error *err)
         {"server-timeout", HF__OPTION_TIME, .min = TIMEOUT_MIN_MS, .max = TIMEOUT_MAX_MS, .bare_ms = 1000}, {NULL}};
     int64_t                timeout_ms = client->server_timeout_ms;
     const hf__option_group groups[] = {{table, &timeout_ms, NULL}, {hf__other_options, NULL, NULL}, {NULL}};
-    int                    status = hf__url_options_read(url, groups, "", err);
+    int                    status = hf__url_options_read(url, groups, err);
 
     for (size_t i = url->param_count; i > 0; i--)
         if (hf__url_option_find(table, &url->params[i - 1]) != NULL)
@@ -286,7 +286,8 @@ static int client_start(hf_client *client, hf_url *url, hf_error *err)
     if (ops == NULL)
         return status;
     client->scheme = ops->scheme;
-    hf__url_review_make(&client->url_review, url, hf__store_is_built_in(ops));
+    if (hf__store_is_built_in(ops))
+        hf__url_review_make(&client->url_review, url);
     has_stray_password = hf__store_is_built_in(ops) && hf__url_has_stray_password(url);
     if ((status = hf__epoch_take(&client->epoch, url, err)) != HF_OK ||
         (hf__store_is_built_in(ops) && (status = take_server_timeout(client, url, err)) != HF_OK) ||

@@ -11,15 +11,13 @@
 #include "core/client/call.h"
 #include "core/client/client.h"
 
-/* A store without tokens may have been compiled with an hf_entry that ends before `detached`. */
 static bool report_entry(const hf_entry *entry, void *arg)
 {
     hf__scan *scan = arg;
-    hf_entry  copy = {.detached = false};
+    hf_entry  copy = *entry;
 
     if (!hf__name_has_prefix(entry->name, entry->name_len, scan->prefix))
         return true;
-    memcpy(&copy, entry, hf__client_can(scan->client, HF_CAP_DETACH) ? sizeof copy : offsetof(hf_entry, detached));
     copy.fence = hf__fence_in_epoch(copy.fence, scan->client->epoch);
     scan->stopped = !scan->each(&copy, scan->arg);
     return !scan->stopped;

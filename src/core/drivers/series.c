@@ -46,7 +46,7 @@ hf_mark hf__series_mark(hf__series *s, const char *name)
 static bool copy_holder(const hf_entry *entry, void *copy)
 {
     if (entry->held)
-        memcpy(copy, entry, offsetof(hf_entry, detached)); /* an older store's entry ends there */
+        *(hf_entry *)copy = *entry;
     return !entry->held;
 }
 

@@ -27,7 +27,7 @@ typedef struct hf__job_record {
 bool hf__series_run(hf__series *s, hf_request *request);
 int  hf__series_end(const hf__series *s, hf_error *err);
 
-/* An account may be limited to the names that an earlier version has used. */
+/* An account may be limited to some names, as by resourceNames on Kubernetes. The others then count as absent. */
 void hf__series_ignore_refusal(hf__series *s);
 
 /* These return all zero if the name has no mark, or is free. The mark has its bound of tries (contract 33). */

@@ -18,8 +18,7 @@ _Static_assert(PREFIX_LEN + HF_BASE64URL_LEN(BYTES_MAX) < HF_TOKEN_SIZE, "every 
 
 enum { FAIR = 1, ONCE = 2, COUNTED = 4 };
 
-/* The flags also carry the epoch and the time of the grant. Version 0.1 ignores those bits, and would refuse a further
- * field. */
+/* The flags also carry the epoch and the time of the grant. In a token of version 0.1, those bits are 0. */
 #define EPOCH_SHIFT 8
 #define EPOCH_MASK 0x3ff
 #define TIME_SHIFT 18

@@ -37,20 +37,6 @@ __attribute__((format(printf, 4, 5))) static void add(hf__url_review *review, in
     va_end(args);
 }
 
-/* Such URLs must keep opening. Only Redlock's `server` is meant to repeat. */
-static void review_repeats(hf__url_review *review, const hf_url *url)
-{
-    for (size_t i = 0; i < url->param_count; i++) {
-        const hf_url_param *param = &url->params[i];
-        if (strcmp(param->key, "server") == 0 || strcmp(hf__url_param(url, param->key), param->value) == 0)
-            continue;
-        add(review, HF_DANGER, "url",
-            "The URL gives the option \"%.31s\" different values, and only one applies. Remove the others.",
-            param->key);
-        return;
-    }
-}
-
 static bool review_time(hf__url_review *review, const char *scheme, const hf_url_param *param)
 {
     long long number = param->value[strspn(param->value, "0123456789.")] == '\0' ? strtoll(param->value, NULL, 10) : 0;
@@ -91,7 +77,7 @@ static void review_tls(hf__url_review *review, const hf_url *url)
     hf__tls_config         tls = {0};
     const hf__option_group groups[] = {{hf__tls_options, &tls, NULL}, {hf__other_options, NULL, NULL}, {NULL}};
     bool                   has_tls = !hf__url_option_is(url->scheme, "postgres postgresql") &&
-                   hf__url_options_read(url, groups, "", NULL) == HF_OK &&
+                   hf__url_options_read(url, groups, NULL) == HF_OK &&
                    hf__tls_config_settle(&tls, url->scheme, NULL, NULL) == HF_OK && tls.on;
 
     if (has_tls && hf__tls_risk(tls.verify) != NULL &&
@@ -113,11 +99,8 @@ static void review_path(hf__url_review *review, const hf_url *url)
             path + 1);
 }
 
-void hf__url_review_make(hf__url_review *review, const hf_url *url, bool is_built_in)
+void hf__url_review_make(hf__url_review *review, const hf_url *url)
 {
-    review_repeats(review, url);
-    if (!is_built_in)
-        return;
     review_path(review, url);
     review_tls(review, url);
     for (size_t i = 0; i < url->param_count && !review_time(review, url->scheme, &url->params[i]); i++)

@@ -5,14 +5,14 @@
 
 #include <holdfast/store.h>
 
-#define HF__URL_FINDINGS_MAX 5 /* one for each topic */
+#define HF__URL_FINDINGS_MAX 4 /* one for each topic */
 
 typedef struct hf__url_review {
     hf_finding findings[HF__URL_FINDINGS_MAX];
     size_t     count;
 } hf__url_review;
 
-/* *review must be zeroed. The options of a registered store are its own, so only repeats count there. */
-void hf__url_review_make(hf__url_review *review, const hf_url *url, bool is_built_in);
+/* *review must be zeroed. The URL must be that of a built-in store. */
+void hf__url_review_make(hf__url_review *review, const hf_url *url);
 
 #endif

@@ -12,7 +12,6 @@
 
 #define LAG_MAX 100
 
-/* An account may be limited to the records that an earlier version has used. */
 bool hf__job_records_read(hf__series *s, const char *job, hf__job_records *records)
 {
     *records = (hf__job_records){0};

@@ -19,7 +19,7 @@ static int memory_open(hf_store *base, const hf_url *url, hf_error *err)
 {
     const hf__option_group none[] = {{NULL}};
     memory_store          *store = (memory_store *)base;
-    int                    status = hf__url_options_read(url, none, "", err);
+    int                    status = hf__url_options_read(url, none, err);
 
     if (status != HF_OK)
         return status;

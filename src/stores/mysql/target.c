@@ -86,7 +86,7 @@ static int read_all(hf__my_target *target, const hf_url *url, hf_error *err)
                                        {hf__tls_options, &target->tls, NULL},
                                        {hf__ignored_options, NULL, NULL},
                                        {NULL}};
-    int status = hf__url_options_read(url, groups, "create news socket tls tls_ca tls_cert tls_key password_file", err);
+    int                    status = hf__url_options_read(url, groups, err);
 
     if (status != HF_OK || (status = read_location(target, url, err)) != HF_OK ||
         (status = hf__tls_config_settle(&target->tls, url->scheme, NULL, err)) != HF_OK)

@@ -129,26 +129,27 @@ static bool is_param(const hf_url_param *param, const char *key, const char *val
     return strcmp(param->key, key) == 0 && strcmp(param->value, value) == 0;
 }
 
-/* Passes on the options that are spelled as libpq has them, and leaves the others in `rest`, last one first. The last
- * of a repeated option thus counts, as in libpq. */
+/* Passes on the options that are spelled as libpq has them, and leaves the others in `rest`. */
 static int add_native(hf__pg_target *target, const hf_url *url, const PQconninfoOption *known, hf_url *rest,
                       hf_error *err)
 {
-    hf_url_param *next = (hf_url_param *)rest->params + url->param_count;
+    hf_url_param *next = (hf_url_param *)rest->params;
     int           status = HF_OK;
 
     for (size_t i = 0; i < url->param_count && status == HF_OK; i++) {
         const hf_url_param *param = &url->params[i];
         const char         *keyword = keyword_for(known, param->key);
-        if (is_param(param, "ssl", "true")) /* as libpq reads its URLs */
+        if ((keyword != NULL || strcmp(param->key, "ssl") == 0) &&
+            strcmp(hf__url_param(url, param->key), param->value) != 0)
+            status = hf__url_refuse_conflict(param->key, param->key, err);
+        else if (is_param(param, "ssl", "true")) /* as libpq reads its URLs */
             status = add_keyword(target, "sslmode", "require", err);
         else if (keyword != NULL && strcmp(keyword, param->key) == 0 && !is_param(param, "sslmode", "no-verify"))
             status = add_keyword(target, keyword, param->value, err);
         else
-            *--next = *param;
+            *next++ = *param;
     }
-    rest->param_count = url->param_count - (size_t)(next - rest->params);
-    rest->params = next;
+    rest->param_count = (size_t)(next - rest->params);
     return status;
 }
 
@@ -261,7 +262,7 @@ static int add_own(hf__pg_target *target, const hf_url *rest, hf_error *err)
                                        {hf__tls_options, &tls, NULL},
                                        {hf__ignored_options, NULL, NULL},
                                        {NULL}};
-    int                    status = hf__url_options_read(rest, groups, "create news", err);
+    int                    status = hf__url_options_read(rest, groups, err);
 
     if (status == HF_OK)
         status = hf__tls_config_settle(&tls, rest->scheme, NULL, err);

@@ -58,14 +58,14 @@ static void check_options(const hf_url *url)
                                        {NULL}};
     hf_error               err;
 
-    if (hf__url_options_read(url, groups, "ca", &err) != HF_OK ||
+    if (hf__url_options_read(url, groups, &err) != HF_OK ||
         hf__tls_config_settle(&tls, url->scheme, NULL, &err) != HF_OK)
         NEED(err.status == HF_EINVALID && err.text[0] != '\0' && url->param_count > 0);
     else
         NEED(tls.on || (tls.ca_file == NULL && tls.cert_file == NULL && tls.verify != HF__VERIFY_FULL));
     hf__tls_config_finish(&tls);
     hf__login_finish(&login);
-    hf__url_review_make(&review, url, true);
+    hf__url_review_make(&review, url);
     NEED(review.count <= HF__URL_FINDINGS_MAX);
 }
 

@@ -96,7 +96,7 @@ FLAGS = (
     Factor("result", {"kept": "", "replayed": "--result", "no": "--no-result"}, but("redlock"), ("once",)),
     Factor(
         "request",
-        {"no": "", "guess": "--request=order", "file": "--request-file={request}", "text": "--request-text=order"},
+        {"no": "", "file": "--request-file={request}", "text": "--request-text=order"},
         but("redlock"),
         ("once",),
     ),
@@ -143,7 +143,6 @@ URL_OPTIONS = (
     Factor("fence", FENCES | {"forgotten": "forget-fences=yes"}, ("redis", "redis-sentinel")),
     Factor("fence", FENCES, ("redis-cluster",)),
     Factor("fence", {"no": "", "majority": "fence=majority", "kept": "fence=majority&fence-keep=1h"}, ("redlock",)),
-    Factor("hand-over", switch("hand-over=yes"), REDIS),
     Factor("fair-wait", switch("fair-wait=10s"), REDIS[:3]),
     Factor("client-name", switch("client-name=matrix"), REDIS),
     Factor("db", switch("db=2"), ("redis", "redis-sentinel", "redlock")),
@@ -213,7 +212,7 @@ APART = (
     ("supersede:yes,sequence", "standby:yes"),
     ("supersede:yes,sequence", "at-least:yes"),
     ("supersede:yes,sequence", "tries:yes"),
-    ("supersede:yes,sequence", "request:guess,file,text"),
+    ("supersede:yes,sequence", "request:file,text"),
     ("force:yes", "supersede:yes,sequence"),
     ("force:yes", "queue:yes"),
     ("supersede:yes,sequence", "fair:yes"),  # the stories need two waiters for these two

@@ -33,6 +33,8 @@ static const url_row rows[] = {
     {"libpq", "postgres" SECURE "?sslmode=verify-full&ssl=true", PLAIN, "overrides a stricter one"},
     {"libpq", "postgres" WEB "?ssl=true&sslmode=disable", PLAIN, "overrides a stricter one"},
     {"libpq", "postgres" WEB "?sslmode=disable&sslrootcert=<ca>", PLAIN, "leaves sslrootcert= unused"},
+    {"libpq", "postgres" SECURE "?sslmode=verify-full&sslmode=require", NULL, "different values"},
+    {"libpq", "postgres" SECURE "?sslmode=require&sslmode=require", PLAIN, UNVERIFIED},
     {"libpq", "postgres" WEB "?sslrootcert=&sslcert=", PLAIN},
     {"libpq", "postgres" SECURE "?sslmode=REQUIRE", NULL, "lower case"},
     {"libpq", "postgres" SECURE "?target_session_attrs=junk", NULL, "correct that option"},

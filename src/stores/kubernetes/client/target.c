@@ -263,7 +263,7 @@ int hf__kube_target_read(hf__kube_target *target, const hf_url *url, const hf__o
     settings               s = {0};
     const hf__option_group groups[] = {
         {options, &s, NULL}, {hf__tls_options, &s.tls, NULL}, more != NULL ? *more : (hf__option_group){NULL}, {NULL}};
-    int status = hf__url_options_read(url, groups, "", err);
+    int status = hf__url_options_read(url, groups, err);
 
     if (status == HF_OK)
         status = settle(target, url, &s, err);

@@ -155,14 +155,10 @@ static void report_notifications(hf__check *check)
                    reason);
 }
 
-/* Earlier releases accepted these options, so they are no error. */
 static void report_unused_options(hf__check *check)
 {
     const hf__redis_config *config = check->admin->config;
 
-    if (config->asks_hand_over)
-        hf__report(check->findings, HF_NOTABLE, "options",
-                   "hand-over=yes has no effect: a waiter is woken, and takes the lock itself");
     if (config->fence_plain_counter && config->fence_keep_ms != HF__FENCE_KEEP_MS)
         hf__report(check->findings, HF_NOTABLE, "options",
                    "fence-keep has no effect: fence=redisson keeps fences forever");

@@ -36,7 +36,7 @@ static const char *advice(const hf__redis_config *config)
         return "if every client has forget-fences and they still grow, use fence-keep=10m in its place";
     if (config->cluster)
         return "to free them sooner, put fence-keep=10m into the URL of every client";
-    return "put forget-fences=yes into the URL of every client, or fence-keep=10m while some are of 0.6.0 or earlier";
+    return "put forget-fences=yes into the URL of every client";
 }
 
 static void report_sample(hf__check *check, const redisReply *sample, double all_keys)

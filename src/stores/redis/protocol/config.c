@@ -22,12 +22,6 @@
 #define DAY_MS INT64_C(86400000)
 #define NOT_GIVEN (-1)
 
-#define MAY_REPEAT                                                                                                     \
-    "layout prefix fence fence-keep news fair-wait client-name password password-file db ca cert key tls-name "        \
-    "replicas "                                                                                                        \
-    "replicas-timeout hand-over sentinel-user sentinel-password sentinel-password-file sentinel-tls sentinel-ca "      \
-    "sentinel-cert sentinel-key sentinel-tls-name"
-
 static const hf__url_option options[] = {
     {"db database default-database virtual-host", HF__AS_NUMBER(hf__redis_config, db, 999999)},
     {"layout", HF__AS_CHOICE(hf__redis_config, layout, "redisson plain")},
@@ -39,7 +33,6 @@ static const hf__url_option options[] = {
     {"replicas", HF__AS_NUMBER(hf__redis_config, replicas, REPLICAS_MAX)},
     {"replicas-timeout", HF__AS_TIME(hf__redis_config, replicas_timeout_ms, TIME_MIN_MS, DAY_MS, 1)},
     {"forget-fences", HF__AS_FLAG(hf__redis_config, forgets_fences)},
-    {"hand-over", HF__AS_FLAG(hf__redis_config, asks_hand_over)},
     {"client-name connection-name", HF__AS_TEXT(hf__redis_config, client_name)},
     {"read-only", HF__IGNORED}, /* lets a client of a cluster read from replicas */
     {"addr", HF__REFUSED("names further servers; list them before the path, as in redis-cluster://host1,host2 or "
@@ -149,10 +142,6 @@ static int settle_login(hf__login *login, const hf_url *url, hf_error *err)
     const char *prefix = url != NULL ? "" : "sentinel-", *variable = url != NULL ? PASSWORD_ENV : SENTINEL_PASSWORD_ENV;
     int         status;
 
-    if (url != NULL && url->password != NULL) { /* as released, it overrides password= */
-        hf__password_wipe(login->password);
-        login->password = NULL;
-    }
     if ((status = refuse_if_empty(login->user, prefix, "user", err)) != HF_OK ||
         (status = refuse_if_empty(login->password, prefix, "password", err)) != HF_OK ||
         (status = hf__login_settle(login, url, variable, err)) != HF_OK)
@@ -245,7 +234,7 @@ static int read_options(hf__redis_config *config, const hf_url *url, hf_error *e
         groups[4] = (hf__option_group){hf__login_options, &config->sentinels->login, "sentinel"};
         groups[5] = (hf__option_group){hf__tls_options, &config->sentinels->tls, "sentinel"};
     }
-    return hf__url_options_read(url, groups, MAY_REPEAT, err);
+    return hf__url_options_read(url, groups, err);
 }
 
 static int fill_defaults(hf__redis_config *config, hf_error *err)

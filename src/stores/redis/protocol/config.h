@@ -59,7 +59,6 @@ struct hf__redis_config {
     char   *prefix;              /* prepended to each key; "" by default, never NULL */
     bool    fence_plain_counter; /* ?fence=redisson: INCR from 1, kept for ever */
     bool    notifications;       /* false: ?news=no, waiters poll */
-    bool    asks_hand_over;      /* ?hand-over=yes, which has no effect */
     int64_t fair_wait_ms;        /* ?fair-wait: how long a dead waiter can block a fair queue; default 5 s */
     int64_t fence_keep_ms;       /* how long a fence outlives its last use; default one day */
     bool    forgets_fences;      /* ?forget-fences: see lua/part_forget_fences.lua */

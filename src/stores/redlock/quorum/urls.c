@@ -24,7 +24,7 @@ int hf__redlock_options_read(hf__redlock_options *options, const hf_url *url, hf
     const hf__option_group groups[] = {{own_options, options, NULL}, {hf__other_options, NULL, NULL}, {NULL}};
 
     *options = (hf__redlock_options){.max_lease_ms = MAX_LEASE_MS};
-    return hf__url_options_read(url, groups, "durable fence max-lease", err);
+    return hf__url_options_read(url, groups, err);
 }
 
 static int no_memory(hf_error *err)

@@ -21,7 +21,7 @@ int64_t hf__crowd_poll_ms(const hf__record *record, const hf__record_claim *own,
 
 /* Returns the time until the next poll of a waiter outside the queue, or 0 if it may enter. waiter->since_ms is its
  * arrival. The more waiters have overtaken it, the longer a queue it may enter, so the oldest tend to enter first. Once
- * all have, it may enter any queue, so it cannot starve beside fair waiters or clients up to 0.6. */
+ * all have, it may enter any queue, so it cannot starve beside fair waiters. */
 int64_t hf__crowd_outside_ms(const hf__record *record, const hf_holder *waiter, int64_t lease_ms);
 
 #endif

@@ -206,7 +206,7 @@ int hf__trace_wrap(hf_store **store, hf_error *err)
     if (trace == NULL)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for the trace store");
     trace->inner = *store;
-    memcpy(&trace->ops, trace->inner->ops, offsetof(hf_store_ops, share_input)); /* an older table ends there */
+    trace->ops = *trace->inner->ops;
     trace->ops.caps &= ~(unsigned)HF_CAP_SHARED_INPUT;
     trace->ops.open = NULL;
     trace->ops.where = NULL;

@@ -97,7 +97,7 @@ static int parse_options(hf__sqlite_path *path, const hf_url *url, hf_error *err
 {
     permissions            given = {false, NULL};
     const hf__option_group groups[] = {{options, &given, NULL}, {hf__ignored_options, NULL, NULL}, {NULL}};
-    int                    status = hf__url_options_read(url, groups, "mode group", err);
+    int                    status = hf__url_options_read(url, groups, err);
 
     if (status == HF_OK)
         status = set_permissions(path, &given, err);

@@ -98,7 +98,7 @@ static int read_options(hf__zk_config *config, const hf_url *url, int64_t watchd
                                        {NULL}};
     int                    status;
 
-    if ((status = hf__url_options_read(url, groups, "session layout observe tls break revoke", err)) != HF_OK ||
+    if ((status = hf__url_options_read(url, groups, err)) != HF_OK ||
         (status = hf__tls_config_settle(&config->tls, url->scheme, NULL, err)) != HF_OK ||
         (status = hf__login_settle(&config->login, url, NULL, err)) != HF_OK)
         return status;

@@ -108,19 +108,15 @@ static void release_unheard(contender *holder)
 
 static void a_waiter_enters_with_its_whole_lease(void **state)
 {
-    static const char *const queries[] = {"", "&hand-over=on", "&hand-over=off"};
-
     (void)state;
-    for (size_t i = 0; i < sizeof queries / sizeof queries[0]; i++) {
-        contender holder = open_holder(), waiter = open_with(direct_url, queries[i], HF_OPTIONS(.note = NULL));
+    contender holder = open_holder(), waiter = open_with(direct_url, "", HF_OPTIONS(.note = NULL));
 
-        start_waiting(&waiter);
-        must_release(holder.lock);
-        must_enter_with_whole_lease(&waiter);
-        assert_int_equal(redis_int(server, "EXISTS " WAKE_LIST " " TERMS), 0);
-        finish(&holder);
-        finish(&waiter);
-    }
+    start_waiting(&waiter);
+    must_release(holder.lock);
+    must_enter_with_whole_lease(&waiter);
+    assert_int_equal(redis_int(server, "EXISTS " WAKE_LIST " " TERMS), 0);
+    finish(&holder);
+    finish(&waiter);
 }
 
 static void a_stall_right_after_the_grant_loses_nothing(void **state)
