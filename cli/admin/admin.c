@@ -50,15 +50,6 @@ static const struct option long_options[] = {
     {"zone", required_argument, NULL, 'z'},
     {"offset", required_argument, NULL, 'o'},
     {"schedule", required_argument, NULL, 'u'},
-    /* Abbreviations that scripts may use, and that newer options would make ambiguous. */
-    {"c", required_argument, NULL, 'c'},
-    {"f", no_argument, NULL, 'f'},
-    {"fo", no_argument, NULL, 'F'},
-    {"no", no_argument, NULL, 'M'},
-    {"no-", no_argument, NULL, 'M'},
-    {"p", no_argument, NULL, 'p'},
-    {"s", required_argument, NULL, 'S'},
-    {"st", required_argument, NULL, 'S'},
     {NULL, 0, NULL, 0},
 };
 

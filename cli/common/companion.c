@@ -14,7 +14,6 @@
 #define HOST_NUMBERS 1000000
 #define PID_NUMBERS 10000000
 
-/* A new suffix ends like the first one, so that the listings of earlier versions leave it out too. */
 static const char *const suffixes[] = {
     [COMPANION_PERMIT] = "#holdfast-permit-", [COMPANION_QUEUE] = "#holdfast-queue-",
     [COMPANION_INSIDE] = "#holdfast-inside-", [COMPANION_WHOLE] = "#holdfast-whole-",

@@ -143,9 +143,8 @@ void help_once(void)
         "      --keep TIME         how long the store remembers the outcome, from COMMAND's end (default: 1d)\n"
         "      --result            if NAME is done, print the standard output of the run that did it (up to 64 KiB)\n"
         "      --no-result         keep COMMAND's output out of the store, and let it write directly to a terminal\n"
-        "      --request FILE|TEXT bind NAME to the contents of FILE (-: standard input), or else to TEXT\n"
-        "      --request-file FILE, --request-text TEXT\n"
-        "                          the same without guessing\n"
+        "      --request-file FILE bind NAME to the contents of FILE (-: standard input)\n"
+        "      --request-text TEXT bind NAME to TEXT\n"
         "      --tries N           give up after N failures, until --keep is over or 'holdfast break' is run\n");
     put_wait_options();
     put_command_options();

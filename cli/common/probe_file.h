@@ -4,7 +4,7 @@
  * lock of the kernel on it. So the word of a dead process counts for nothing.
  *
  * The length of the locked range is the grant's deadline in milliseconds, so a stopped process does not seem to lead
- * for ever. The deadline is not in the file, because version 0.3 accepts no other contents.
+ * for ever.
  */
 #ifndef CLI_PROBE_FILE_H
 #define CLI_PROBE_FILE_H

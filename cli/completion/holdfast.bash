@@ -49,7 +49,7 @@ _holdfast_takes_value()
     case $1 in
         -w | -E | -c | --wait | --timeout | --conflict-exit-code | --command | --permits | --weight | --at-least | \
             --max-hold | --lease | --watchdog | --on-loss | --on-end | --grace | --note | --store | --claim | --threads | \
-            --seconds | --queue | --keep | --tries | --request | --request-file | --request-text | --metrics-dir | \
+            --seconds | --queue | --keep | --tries | --request-file | --request-text | --metrics-dir | \
             --sort | --interval | --output | --top | --depth | --separators | --label | --every | --zone | --offset | \
             --server-timeout | --period | --reload-signal | --reload-master | --probe-file | --sequence | --after | \
             --count | --schedule | --except | --protect | --lock | --column | --operations | --mode | --accept | \
@@ -115,7 +115,7 @@ _holdfast()
         --operations) COMPREPLY=($(compgen -W 'insert locked_insert update delete' -- "$cur")) ;;
         --sort) COMPREPLY=($(compgen -W 'age waiters left name holder' -- "$cur")) ;;
         --store) [[ $cur == *:* ]] || COMPREPLY=($(compgen -W 'sqlite:' -- "$cur")) ;;
-        --request | --request-file | --output | --probe-file | --schedule) _filedir ;;
+        --request-file | --output | --probe-file | --schedule) _filedir ;;
         --after) _holdfast_names ;;
         --metrics-dir) _filedir -d ;;
     esac
@@ -130,7 +130,7 @@ _holdfast()
     case $subcommand in
         run) options+=" $waiting $kinds $running --at-least --standby --probe-file" ;;
         once)
-            options+=" $waiting $running --keep --tries --result --no-result --request --request-file --request-text"
+            options+=" $waiting $running --keep --tries --result --no-result --request-file --request-text"
             options+=' --every --zone --offset --period --force --after'
             ;;
         wait)

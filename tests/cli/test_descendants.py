@@ -191,12 +191,6 @@ def test_a_reload_kills_no_job_that_is_starting(box):
     assert box.wait(run, input=b"\n") == 0
 
 
-@pytest.mark.parametrize("line", ["run --f", "once --for", "run --rel HUP", "once --reload HUP", "run --se 5",
-                                  "once --k 1h"])
-def test_released_abbreviations_keep_working(box, line):
-    assert box.code(*line.split(), box.name, "true") == 0
-
-
 def test_a_terminal_gets_a_hint_at_forking(shell):
     shell.type(f"\"$HOLDFAST\" run n -c '({AWAIT_GO}) &'\n")
     shell.expect("add --forking")

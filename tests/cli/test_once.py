@@ -158,28 +158,20 @@ def test_a_full_disk_is_reported_and_the_result_survives(sandbox):
 
 def test_a_name_is_bound_to_its_request(sandbox):
     pathlib.Path(sandbox.path("order")).write_bytes(b"pay 5")
-    assert sandbox.run("once", "--request", "-", "n", "cat", input=b"pay 5").out == b"pay 5"
-    for same in "--request=order", "--request=pay 5", "--request-file=order":
+    assert sandbox.run("once", "--request-file", "-", "n", "cat", input=b"pay 5").out == b"pay 5"
+    for same in "--request-text=pay 5", "--request-file=order":
         assert sandbox.code("once", same, "n", "false") == 0, same
     pathlib.Path(sandbox.path("order")).write_bytes(b"pay 5\0" b"0")
-    for other in "--request=order", "--request-text=order", "--request=", "--quiet":
+    for other in "--request-file=order", "--request-text=order", "--request-text=", "--quiet":
         refused = sandbox.run("once", "--result", other, "n", "false")
         assert (refused.code, refused.out) == (65, b"") and b"another request" in refused.err, other
 
 
-@pytest.mark.parametrize("option", ["--request", "--request-file"])
-@pytest.mark.parametrize("file", ["./order", "order.json"])
-def test_a_request_file_that_has_moved_is_not_another_request(sandbox, option, file):
-    pathlib.Path(sandbox.path(file)).write_text("pay 5")
-    first, again = (sandbox.run("once", option, file, "n", "mv", file, "done") for _ in range(2))
-    assert (first.code, again.code) == (0, 64) and file.encode() in again.err
-    assert sandbox.code("once", option, "done", "n", "false") == 0
-
-
-def test_text_with_dots_and_slashes_is_a_request(sandbox):
-    assert sandbox.code("once", "--request", "/orders/1", "n", "true") == 0
-    for other in "/orders/2", "5.50", "joe@shop.example", '{"file": "a.txt"}':
-        assert sandbox.code("once", "--request", other, "n", "true") == 65, other
+def test_a_request_file_that_has_moved_is_not_another_request(sandbox):
+    pathlib.Path(sandbox.path("order")).write_text("pay 5")
+    first, again = (sandbox.run("once", "--request-file", "order", "n", "mv", "order", "done") for _ in range(2))
+    assert (first.code, again.code) == (0, 64) and b"'order'" in again.err
+    assert sandbox.code("once", "--request-file", "done", "n", "false") == 0
 
 
 def test_a_skip_under_the_default_keep_is_reported(sandbox):
@@ -225,6 +217,6 @@ def test_break_forgets_only_the_mark_that_it_showed(sandbox, changed):
 
 def test_invalid_options_run_nothing(sandbox):
     for options in ("--keep 0", "--keep 400d", "--tries 0", "--permits 2", "-s", "--standby", "--result --no-result",
-                    "--request-file missing", "--request-file .", "--request a --request b"):
+                    "--request-file missing", "--request-file .", "--request-text a --request-text b"):
         assert sandbox.code("once", *options.split(), "n", "false") == 64, options
     assert sandbox.code("run", "--keep", "1h", "n", "false") == 64

@@ -136,8 +136,11 @@ def test_standby_does_not_restart_after_sigterm(sandbox):
     assert sandbox.wait(leader) == 79
 
 
-def test_abbreviated_options_keep_their_meaning(sandbox):
-    assert sandbox.code("run", "--qu", "--on", "kill", "--m", "1h", "--re", "--st", sandbox.store, "--help") == 0
+@pytest.mark.parametrize("line", ["run --qu", "run --on kill", "run --f", "once --for", "once --reload HUP",
+                                  "once --request order"])
+def test_a_prefix_of_several_options_is_refused(sandbox, line):
+    refused = sandbox.run(*line.split(), "n", "echo", "ran")
+    assert (refused.code, refused.out) == (64, b"") and line.split()[1].strip("-").encode() in refused.err
 
 
 @pytest.mark.parametrize("line", ["run -q -E 1=0 n true", "run --on-loss kill --grace 1 n true", "ls --json --names"])

@@ -48,20 +48,21 @@ def test_each_withdrawn_wait_is_answered_and_leaves_nothing(box, names):
 
 
 def test_a_listing_names_the_program_if_its_client_asks(box):
-    earlier = Agent(box)
+    unnamed = Agent(box)
     box.env["HOLDFAST_AGENT_FOR"] = "shop"
-    for agent, program, pid in (earlier, "holdfast", earlier.process.pid), (Agent(box), "shop", os.getpid()):
+    for agent, program, pid in (unnamed, "holdfast", unnamed.process.pid), (Agent(box), "shop", os.getpid()):
         agent.call("mutex", names=[program], note="checkout")
         [holder] = agent.call("holders", names=[program])["holders"]
         assert (holder["program"], holder["pid"]) == (program, pid)
 
 
-def test_a_setting_lists_the_agent_as_earlier_releases_did(box):
-    box.env.update(HOLDFAST_AGENT_FOR="shop", HOLDFAST_LIST_AGENT="1")
-    agent = Agent(box)
-    agent.call("mutex", names=["name"])
-    [holder] = agent.call("holders", names=["name"])["holders"]
-    assert (holder["program"], holder["pid"]) == ("holdfast", agent.process.pid)
+@pytest.mark.parametrize("variable", ["HOLDFAST_LIST_AGENT", "HOLDFAST_COMMIT_AFTER_LOSS"])
+def test_a_removed_variable_is_refused(box, variable):
+    box.env[variable] = "1"
+    hello = Agent(box).hello
+    assert hello["status"] == "HF_EINVALID" and variable in hello["text"]
+    box.env[variable] = "0"
+    assert Agent(box).hello["status"] == "HF_OK"
 
 
 def test_a_result_of_the_largest_size(box):

@@ -55,4 +55,3 @@ def test_a_timeout_names_the_time_that_applied(sandbox):
 def test_a_server_timeout_out_of_range_is_refused(sandbox):
     for words in ("--server-timeout", "1ms"), ("--server-timeout", "1h"), ("--store", "memory:?server-timeout=2000"):
         assert sandbox.code("run", *words, "n", "true") == 64
-    assert sandbox.code("once", "--s", "memory:", "n", "true") == 0  # an abbreviation of --store

@@ -39,16 +39,8 @@ static int report_done(struct run *run, const hf_error *err, const char *holder,
 
 static int report_mismatch(const struct run *run, const char *holder)
 {
-    bool guessed = run->request.guessed_text;
-
-    if (guessed && request_looks_like_file(run->options.request)) {
-        log_message("%s was used %s, and the requests cannot be compared without the file; give its present path with "
-                    "--request-file",
-                    run->escaped_name, holder);
-        return CODE_USAGE;
-    }
-    log_message("%s was used for another request %s%s; use a new name, or forget that one with 'holdfast break'",
-                run->escaped_name, holder, guessed ? " (this --request names no file, so it counts as text)" : "");
+    log_message("%s was used for another request %s; use a new name, or forget that one with 'holdfast break'",
+                run->escaped_name, holder);
     return CODE_MISMATCH;
 }
 

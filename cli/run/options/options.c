@@ -64,7 +64,6 @@ enum {
     OPTION_TRIES,
     OPTION_RESULT,
     OPTION_NO_RESULT,
-    OPTION_REQUEST,
     OPTION_REQUEST_FILE,
     OPTION_REQUEST_TEXT,
     OPTION_FENCE,
@@ -125,34 +124,11 @@ static const struct {
     {{"tries", required_argument, NULL, OPTION_TRIES}, ONCE},
     {{"result", no_argument, NULL, OPTION_RESULT}, ONCE},
     {{"no-result", no_argument, NULL, OPTION_NO_RESULT}, ONCE},
-    {{"request", required_argument, NULL, OPTION_REQUEST}, ONCE},
     {{"request-file", required_argument, NULL, OPTION_REQUEST_FILE}, ONCE},
     {{"request-text", required_argument, NULL, OPTION_REQUEST_TEXT}, ONCE},
     {{"fence", no_argument, NULL, OPTION_FENCE}, LOCK},
     {{"after", required_argument, NULL, OPTION_AFTER}, ONCE},
     {{"count", required_argument, NULL, OPTION_NEEDED}, WAIT},
-    /* Abbreviations that scripts may use, and that newer options would make ambiguous. */
-    {{"q", no_argument, NULL, 'q'}, RUN},
-    {{"qu", no_argument, NULL, 'q'}, RUN},
-    {{"s", required_argument, NULL, OPTION_STORE}, ONCE},
-    {{"se", required_argument, NULL, OPTION_SERVER_TIMEOUT}, LOCKING},
-    {{"st", required_argument, NULL, OPTION_STORE}, RUN},
-    {{"k", required_argument, NULL, OPTION_KEEP}, ONCE},
-    {{"m", required_argument, NULL, OPTION_MAX_HOLD}, RUN},
-    {{"o", required_argument, NULL, OPTION_ON_LOSS}, RUN},
-    {{"on", required_argument, NULL, OPTION_ON_LOSS}, RUN},
-    {{"on-", required_argument, NULL, OPTION_ON_LOSS}, RUN},
-    {{"p", required_argument, NULL, OPTION_PERMITS}, RUN},
-    {{"r", no_argument, NULL, OPTION_REVOCABLE}, RUN},
-    {{"re", no_argument, NULL, OPTION_REVOCABLE}, RUN},
-    {{"f", no_argument, NULL, OPTION_FAIR}, RUN | ONCE},
-    {{"fo", no_argument, NULL, OPTION_FORCE}, ONCE},
-    {{"for", no_argument, NULL, OPTION_FORCE}, ONCE},
-    {{"rel", required_argument, NULL, OPTION_RELOAD_SIGNAL}, RUN | ONCE},
-    {{"relo", required_argument, NULL, OPTION_RELOAD_SIGNAL}, RUN | ONCE},
-    {{"reloa", required_argument, NULL, OPTION_RELOAD_SIGNAL}, RUN | ONCE},
-    {{"reload", required_argument, NULL, OPTION_RELOAD_SIGNAL}, RUN | ONCE},
-    {{"reload-", required_argument, NULL, OPTION_RELOAD_SIGNAL}, RUN | ONCE},
 };
 
 #define OPTION_COUNT (sizeof(all_options) / sizeof(all_options[0]))
@@ -333,8 +309,6 @@ static bool parse_once_option(struct run_options *options, int option)
     case OPTION_NO_RESULT:
         options->no_result = true;
         return true;
-    case OPTION_REQUEST:
-        return set_request(options, REQUEST_FILE_OR_TEXT);
     case OPTION_REQUEST_FILE:
         return set_request(options, REQUEST_FILE);
     case OPTION_REQUEST_TEXT:
@@ -505,7 +479,7 @@ static const char *excludes_supersede(const struct run_options *options)
     if (options->queue >= 0 || options->standby || options->wait_ms == HF_NOWAIT)
         return "-n, --queue and --standby, because it keeps exactly one waiter";
     if (options->min_hold_ms > 0 || options->tries > 0 || options->request != NULL || options->force)
-        return "--at-least, --tries, --request and --force, which a superseded waiter would apply too";
+        return "--at-least, --tries, a request and --force, which a superseded waiter would apply too";
     return NULL;
 }
 

@@ -3,45 +3,19 @@
 #include "run/options/request.h"
 
 #include <errno.h>
-#include <limits.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/log.h"
 
 #define REQUEST_MAX_MIB 256
-#define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 
 static bool is_standard_input(const char *path)
 {
     return strcmp(path, "-") == 0 || strcmp(path, "/dev/stdin") == 0;
-}
-
-/* A path that cannot be examined counts as a file. As text it would make different requests look the same. */
-static bool is_file(const char *argument)
-{
-    struct stat status;
-
-    if (is_standard_input(argument))
-        return true;
-    if (stat(argument, &status) == 0)
-        return !S_ISDIR(status.st_mode);
-    return errno != ENOENT && errno != ENOTDIR && errno != ENAMETOOLONG;
-}
-
-bool request_looks_like_file(const char *argument)
-{
-    const char *slash = strrchr(argument, '/'), *dot = strrchr(argument, '.');
-    char        directory[PATH_MAX];
-
-    if (slash == NULL)
-        return dot != NULL && dot[1] != '\0' && dot[1 + strspn(dot + 1, LETTERS)] == '\0' &&
-               strpbrk(argument, " \n@=:") == NULL;
-    snprintf(directory, sizeof(directory), "%.*s", (int)(slash - argument), argument);
-    return access(directory, F_OK) == 0;
 }
 
 /* Returns 0 or an errno value. */
@@ -91,11 +65,8 @@ static int read_file(struct request *request, const char *path)
 
 int request_load(struct request *request, const char *argument, enum request_source source)
 {
-    if (source == REQUEST_FILE || (source == REQUEST_FILE_OR_TEXT && is_file(argument)))
+    if (source == REQUEST_FILE)
         return read_file(request, argument);
-    *request = (struct request){strdup(argument), strlen(argument), source == REQUEST_FILE_OR_TEXT};
-    if (request->guessed_text && request_looks_like_file(argument))
-        log_message("there is no file '%s', so --request takes it as text; use --request-file or --request-text",
-                    argument);
+    *request = (struct request){strdup(argument), strlen(argument)};
     return request->bytes != NULL ? -1 : log_errno("cannot start");
 }
