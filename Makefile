@@ -92,7 +92,7 @@ faults:
 	@$(run_suite) faults '$(T)' $(ARGS)
 
 bench:
-	@$(run_suite) bench '$(or $(T),sqlite)' $(ARGS) $(BENCH)
+	@$(run_suite) bench '$(or $(T),sqlite)' $(ARGS)
 
 lint:
 	@for suite in format layers lint man headers; do $(run_suite) check $$suite || exit; done
@@ -175,5 +175,3 @@ dist:
 
 clean:
 	rm -rf $(BUILD)
-
-include scripts/suites/aliases.mk

@@ -91,7 +91,7 @@ def names(site: Path, language: str) -> Iterator[Record]:
 
 
 def search_data(pages: dict[str, Page], site: Path) -> list[Record]:
-    """The manual consists of the pages that its index lists, and the man pages. Signposts and sources are left out."""
+    """The manual consists of the pages that its index lists, and the man pages. Sources are left out."""
     index = pages["index.html"]
     listed = {index.target(link) for link in index.body.iter("a")} | {"repository/index.html"}
     described = descriptions(pages)

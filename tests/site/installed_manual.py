@@ -18,13 +18,13 @@ SOURCES = ["src", "cli", "include", "docs/man", "bindings/go", "bindings/node/sr
 
 
 def named_pages():
-    """Returns (path, anchor) for all that today's sources name, and that any release has printed."""
+    """Returns (path, anchor) for all that the sources name."""
     folders = [TREE / name for name in SOURCES] + list(TREE.glob("bindings/java/*/src/main"))
     files = [file for folder in folders for file in folder.rglob("*") if file.is_file()]
     texts = [file.read_text("utf-8", "replace") for file in files if file.suffix not in (".md", ".pyc")]
     named = {found for text in texts for found in re.findall(r"\b(docs/[\w/-]+\.md)(?:#([\w-]+))?", text)}
     assert len(named) > 20, named
-    return named | {(path, "") for path in LINT["PRINTED"]}
+    return named
 
 
 def main():

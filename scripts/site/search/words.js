@@ -29,7 +29,6 @@ const SYNONYMS = `postgresql postgres pg
   change switch
   tutorial quickstart
   install setup
-  superseded deprecated legacy
   die dies died dead death crash
   hang stuck
   twice duplicate
