@@ -10,6 +10,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/os/futex.h"
 #include "base/time/clock.h"
 #include "fixture.h"
 #include "helper.h"
@@ -101,10 +102,19 @@ static busy_page *start_busy_clients(pid_t *pids, int count)
     return page;
 }
 
+/* The POSIX variant has no futex that processes can share, so it has no write queue and promises no order. */
+static void need_write_queue(void)
+{
+    if (!hf__shared_futex_exists())
+        skip();
+}
+
 /* No call waits for a third of the run, even if clients are killed during their turn. The run is measured in calls,
  * so a stalled writer, which stops all processes, does not count. A few processes may stall by themselves. */
 static void no_busy_process_starves(void **state)
 {
+    need_write_queue();
+
     pid_t      pids[BUSY];
     busy_page *page = start_busy_clients(pids, BUSY);
     int64_t    until_us = hf__after_ms(hf__now_us(), 30000);
@@ -131,6 +141,8 @@ static void no_busy_process_starves(void **state)
 /* The write queue's page is a mapped file. Truncating it, as a copy over it does, must not crash a client. */
 static void a_truncated_write_queue_crashes_no_client(void **state)
 {
+    need_write_queue();
+
     pid_t      pids[BUSY / 2];
     busy_page *page = start_busy_clients(pids, BUSY / 2);
     int64_t    until_us = hf__after_ms(hf__now_us(), 3000), limit_us = hf__after_ms(until_us, 20000);
