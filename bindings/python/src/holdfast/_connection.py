@@ -14,7 +14,7 @@ from weakref import WeakSet
 
 from . import _aio, _green, _records, _system
 from ._claims import log
-from ._errors import Closed, Error, Unreachable
+from ._errors import Closed, Error, InvalidArgument, Unreachable
 from ._metrics.meter import Meter
 from ._metrics.process import this_process
 from ._mutex import Mutex, new_mutex
@@ -124,6 +124,7 @@ class Connection:
                 raise
 
     def _open(self) -> Client:
+        _refuse_removed_variable()
         url = self._url or os.environ.get("HOLDFAST_STORE")
         url = url or read_store_file() or url
         _system.refuse_test_store_of_parent(url)
@@ -158,6 +159,15 @@ class DefaultConnection:
 
     def __reduce__(self) -> tuple[object, ...]:
         return Connection.resolve, (self.resolve(),)
+
+
+def _refuse_removed_variable() -> None:
+    """A program that sets it expects a commit where it would get a rollback."""
+    if os.environ.get("HOLDFAST_COMMIT_AFTER_LOSS", "").strip().lower() in ("1", "true", "yes", "on"):
+        raise InvalidArgument(
+            "HOLDFAST_COMMIT_AFTER_LOSS was removed, and work that watches for the loss of its lock is rolled back "
+            "after a loss; unset the variable, and allow retries"
+        )
 
 
 def _close(client: Client) -> None:
