@@ -160,15 +160,15 @@ if DIALECT != "sqlite":
             teller(DEPOSIT)
 
     @only("mysql")
-    def test_a_transaction_lock_may_do_without_enter_and_leave(shop):
+    def test_the_rights_of_a_transaction_lock_are_named(shop):
         user = f"teller_{uuid.uuid4().hex[:8]}"
         shop(f"CREATE USER {user}")
         shop(f"GRANT SELECT ON holdfast_done TO {user}")
         for name in re.findall(r"PROCEDURE IF NOT EXISTS (?!holdfast_enter|holdfast_leave)(\w+)", schema(DIALECT)):
             shop(f"GRANT EXECUTE ON PROCEDURE {name} TO {user}")
         url = shop.url.replace("app@", f"{user}@")
-        for name, topics in ("enter", ["rights"]), ("leave", ["locks"]):  # --production forbids the second topic
-            assert re.findall(r"note (\w+): .*transaction lock", doctor(url)) == topics
+        for name in "enter", "leave":
+            assert re.search(f"note locks: for transaction locks, .*holdfast_{name}", doctor(url))
             shop(f"GRANT EXECUTE ON PROCEDURE holdfast_{name} TO {user}")
         assert not re.search("danger|transaction lock", doctor(url))
 

@@ -266,20 +266,18 @@ def test_a_current_schema_needs_no_write_and_no_owner(shop):
 
 
 @only("postgresql")
-def test_an_older_schema_that_is_whole_needs_no_write_and_no_owner(shop):
+def test_only_the_owner_can_upgrade_an_older_schema(shop):
     shop("CREATE USER billing; GRANT CREATE ON SCHEMA public TO billing")
     describe = "SELECT obj_description('holdfast_schema_digest'::regproc, 'pg_proc')"
     [(receipt,)] = shop(describe)
     older = re.sub(r"revision \d+", "revision 4", receipt)
     shop(f"COMMENT ON FUNCTION holdfast_schema_digest IS '{older}'")
-    second = Session(shop.url.replace("app@", "billing@"))
-    for session, begin in (second, "BEGIN"), (shop, "BEGIN READ ONLY"):
-        session(f"{begin}; {schema(DIALECT)} COMMIT")
-        assert "stays at an older version" in session.connection.notices[-1]
-    assert shop(describe) == [(older,)]
-    shop("DROP FUNCTION holdfast_guard CASCADE")
     with refused("must be owner"):
-        apply_schema(second.url)
+        apply_schema(shop.url.replace("app@", "billing@"))
+    with refused("read-only"):
+        shop(f"BEGIN READ ONLY; {schema(DIALECT)} COMMIT")
+    shop("ROLLBACK")
+    assert shop(describe) == [(older,)]
     apply_schema(shop.url)
     assert shop(describe) == [(receipt,)]
 

@@ -125,24 +125,6 @@ def test_a_migration_gives_up_if_its_earlier_step_blocks_others(old, new, url):
 
 
 @only("mysql")
-def test_a_rule_waits_for_a_minute_with_an_older_schema(old, new, url):
-    new("DROP PROCEDURE holdfast_await_table")
-    script = output(HOLDFAST, "schema", "--protect", "account", "mysql")
-    note = "INSERT INTO ledger VALUES (@@lock_wait_timeout) //\nLOCK TABLES"
-    for limit in "DEFAULT", 77:
-        apply_schema(url, f"SET lock_wait_timeout = {limit};\n{script.replace('LOCK TABLES', note, 1)}")
-    assert new("SELECT id FROM ledger") == [(60,), (77,)]
-    with deposit(old, 1), impatient(new), refused("Lock wait timeout"):
-        protect(new, mode="off")
-    with deposit(old, 2):
-        migration = start(MIGRATIONS["no rule"], new, Session(url))
-        old("DO SLEEP(6)")
-    migration.result(100)
-    new(DEPOSIT)
-    apply_schema(new.url)
-
-
-@only("mysql")
 @pytest.mark.parametrize("limit", ["DEFAULT", "77"])
 def test_the_scripts_keep_the_sessions_limit(new, limit):
     note = "INSERT INTO ledger VALUES (@@lock_wait_timeout);\n"

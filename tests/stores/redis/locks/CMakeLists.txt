@@ -5,7 +5,6 @@ hf_test(NAME faults-redis-fair SOURCES fair.c LIBS test_redis_fixture TIMEOUT 12
 hf_test(NAME faults-redis-replicas SOURCES replicas.c LIBS test_redis_fixture TIMEOUT 120)
 hf_test(NAME faults-redis-once-and-tokens SOURCES once_and_tokens.c LIBS test_redis_fixture)
 hf_test(NAME faults-redis-hand-over SOURCES hand_over.c LIBS test_redis_fixture TIMEOUT 120)
-target_compile_definitions(test_faults-redis-hand-over PRIVATE RELEASED="${CMAKE_CURRENT_SOURCE_DIR}/released")
 foreach(variant plain cluster)
   hf_test_command(NAME faults-redis-hand-over-${variant} COMMAND test_faults-redis-hand-over ${variant} TIMEOUT 120)
 endforeach()

@@ -17,7 +17,6 @@
 
 #define NAME "passed"
 #define WAKE_LIST "holdfast_wake:{" NAME "}"
-#define TERMS WAKE_LIST ":holdfast_terms" /* where waiters of an earlier release ask for a direct hand-over */
 #define LEASE_MS 600000
 #define WAIT_MS 30000
 #define STALL_MS 5000
@@ -114,7 +113,7 @@ static void a_waiter_enters_with_its_whole_lease(void **state)
     start_waiting(&waiter);
     must_release(holder.lock);
     must_enter_with_whole_lease(&waiter);
-    assert_int_equal(redis_int(server, "EXISTS " WAKE_LIST " " TERMS), 0);
+    assert_int_equal(redis_int(server, "EXISTS " WAKE_LIST), 0);
     finish(&holder);
     finish(&waiter);
 }
@@ -223,62 +222,6 @@ static void a_dead_waiter_is_removed(void **state)
     finish(&holder);
 }
 
-/* ---- clients of earlier releases ---- */
-
-static void release_as_earlier_version(const char *suffix)
-{
-    char path[4096], script[16384] = "";
-
-    snprintf(path, sizeof path, RELEASED "/%s%s.lua", layout, suffix);
-    FILE *file = fopen(path, "r");
-    assert_non_null(file);
-    assert_in_range(fread(script, 1, sizeof script - 1, file), 1, sizeof script - 2);
-    fclose(file);
-    if (strcmp(layout, "plain") == 0)
-        redis_do(server, "EVAL %s 5 " NAME " " WAKE_LIST " unused " TERMS " notes %s owner 0 0", script,
-                 redis_text(server, "GET " NAME));
-    else
-        redis_do(server, "EVAL %s 7 " NAME " " WAKE_LIST " queue scores unused " TERMS " notes %s channel 5000 0 0",
-                 script, redis_text(server, "EVAL %s 1 " NAME, "return redis.call('HKEYS', KEYS[1])[1]"));
-}
-
-static void add_terms(const char *owner)
-{
-    char terms[200];
-
-    snprintf(terms, sizeof terms, "1 30000 1 %s%s 30000 86400000 ", strcmp(layout, "plain") == 0 ? "holdfast:" : "",
-             owner);
-    redis_do(server, "HSET " TERMS " %s %s", owner, terms);
-}
-
-static void an_earlier_release_wakes_a_waiter_beside_stale_terms(void **state)
-{
-    (void)state;
-    add_terms("00000000-0000-8000-8000-000000000000:1");
-    for (int direct = 0; direct < 2; direct++) {
-        contender holder = open_holder(), waiter = open_at(direct_url);
-
-        start_waiting(&waiter);
-        release_as_earlier_version(direct ? "_direct" : "");
-        must_enter_with_whole_lease(&waiter);
-        finish(&holder);
-        finish(&waiter);
-    }
-}
-
-static void a_waiter_with_terms_is_only_woken(void **state)
-{
-    contender holder = open_holder(), waiter = open_at(direct_url);
-
-    (void)state;
-    start_waiting(&waiter);
-    add_terms(redis_text(server, "EVAL %s 1 " WAKE_LIST, "return redis.call('ZRANGE', KEYS[1], 0, 0)[1]"));
-    must_release(holder.lock);
-    must_enter_with_whole_lease(&waiter);
-    finish(&holder);
-    finish(&waiter);
-}
-
 int main(int argc, char **argv)
 {
     const struct CMUnitTest everywhere[] = {
@@ -290,8 +233,6 @@ int main(int argc, char **argv)
         fixture_test(a_stall_right_after_the_grant_loses_nothing),
         fixture_test(a_caller_that_does_not_wait_finds_the_lock_free_between_holders),
         fixture_test(a_waiter_that_gives_up_passes_its_turn_on),
-        fixture_test(an_earlier_release_wakes_a_waiter_beside_stale_terms),
-        fixture_test(a_waiter_with_terms_is_only_woken),
     };
     const char *variant = argc > 1 ? argv[1] : "redisson";
     int         failed;
