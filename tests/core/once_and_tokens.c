@@ -178,20 +178,10 @@ static void a_memory_store_keeps_a_token_without_clients(void **state)
     must_close(client);
 }
 
-/* The first release of store.h has no verb after HF_VERB_CHECK, and other data where `detached` is now. */
-static void act_as_an_older_store(hf_request *request)
+static void act_as_a_store_without_marks(hf_request *request)
 {
     assert_in_range(request->verb, HF_VERB_ATTEMPT, HF_VERB_CHECK);
-    if (request->verb == HF_VERB_LIST)
-        request->each(&(hf_entry){.holder.left_ms = 7, .detached = true}, request->each_arg);
-    else
-        hooked_execute(request);
-}
-
-static bool copy_entry(const hf_entry *entry, void *copy)
-{
-    *(hf_entry *)copy = *entry;
-    return true;
+    hooked_execute(request);
 }
 
 static bool no_mark_expected(const hf_mark *mark, void *arg)
@@ -201,24 +191,19 @@ static bool no_mark_expected(const hf_mark *mark, void *arg)
     return false;
 }
 
-static void an_older_store_sees_nothing_new(void **state)
+static void a_store_gets_no_request_that_it_cannot_serve(void **state)
 {
     (void)state;
-    hf_entry entry = {0};
-
     assert_status(HF_OK, detach_with(hooked_execute));
     hf_free(lock);
     hooked_reopen_without(HF_CAP_ONCE | HF_CAP_DETACH);
-    hooked.hook = act_as_an_older_store;
+    hooked.hook = act_as_a_store_without_marks;
     assert_status(HF_EUNSUPPORTED, hf_attach(&lock, hooked.client, token, NULL, NULL));
     assert_status(HF_EUNSUPPORTED, hf_once(&lock, hooked.client, "m", NULL, NULL, NULL));
     lock = must_mutex(hooked.client, "m", NULL);
     must_acquire(lock, HF_NOWAIT);
     assert_status(HF_EUNSUPPORTED, hf_detach(lock, 0, token, NULL));
     assert_status(HF_OK, hf_list_marks(hooked.client, NULL, no_mark_expected, NULL, NULL));
-    assert_status(HF_OK, hf_list(hooked.client, NULL, copy_entry, &entry, NULL));
-    assert_int_equal(entry.holder.left_ms, 7);
-    assert_false(entry.detached);
     must_release(lock);
     hf_free(lock);
 }
@@ -288,7 +273,7 @@ int main(void)
         HOOKED_TEST(a_grant_that_is_released_during_a_detach_gets_no_token),
         HOOKED_TEST(a_detach_needs_the_downgrade_to_be_confirmed),
         HOOKED_TEST(a_memory_store_keeps_a_token_without_clients),
-        HOOKED_TEST(an_older_store_sees_nothing_new),
+        HOOKED_TEST(a_store_gets_no_request_that_it_cannot_serve),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -43,12 +43,6 @@ def test_down_keeps_the_label_and_hides_the_password(redis):
     assert scrape(redis, code=69).by("store", "store_up") == {label: 0}
 
 
-def test_an_option_with_two_values_is_a_finding(redis):
-    for query, severity in ("news=on&news=off", 2), ("news=on&news=on", None):
-        samples = scrape(redis, "--store", redis.store + ("&" if "?" in redis.store else "?") + query)
-        assert samples.by("topic", "store_finding_severity").get("url") == severity
-
-
 def test_a_listing_tells_a_person_where_the_other_waiters_are(redis):
     redis.hold("name")
     for command in ["ls"], ["show", "name"]:

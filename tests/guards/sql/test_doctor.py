@@ -149,7 +149,7 @@ if DIALECT != "sqlite":
             shop("REVOKE EXECUTE ON FUNCTION holdfast_open FROM PUBLIC")
         url = shop.url.replace("app@", f"{user}@")
         assert "danger rights" in doctor(url)
-        for _ in range(5):
+        for _ in range(8):  # a finding names only the first few
             for right, names in re.findall(r"([A-Z]+) on ((?:holdfast_\w+(?:, )?)+)", doctor(url)):
                 kind = ("PROCEDURE" if IS_MYSQL else "FUNCTION") * (right == "EXECUTE")
                 for name in re.findall(r"\w+", names):
