@@ -2,8 +2,8 @@
 /** The guard and once, in a transaction that the application has begun and will commit. */
 import { checkJsonOption, type JsonOption, type Result } from './as-json';
 import { HoldfastError } from './error';
+import { noteGuard } from './lock-in/mysql';
 import { watchPermissions } from './lock-in/permission';
-import { noteGuard } from './lock-in/steps';
 import { countRefusal } from './metrics/outcomes';
 import { watchTakeOvers, type Waiter } from './metrics/take-overs';
 import { decodeResult, encodeLoosely } from './result';
@@ -13,7 +13,8 @@ import { checkKey, DEFAULT_WAIT, digestOf, finiteKeep, KEEP_MAX, wholeWait, type
 import { OnceScope } from './sql/once-scope';
 import { runPart, undo } from './sql/part';
 import { transactionOf } from './sql/recognise';
-import { GuardScope, type Scope } from './sql/scope';
+import { refusesSavepoints } from './sql/refusals';
+import { Scope } from './sql/scope';
 import type { Session } from './sql/session';
 import { run } from './sql/statements';
 import { meterAtHand } from './transaction/context';
@@ -69,8 +70,11 @@ export async function guard(transaction: object, stamps: string[], waiter: Waite
 }
 
 async function guardInScope(session: Session, stamps: string[]): Promise<void> {
-  const scope = new GuardScope(session, { stamps, wait: DEFAULT_WAIT });
-  await runPart(session, scope, () => scope.close());
+  const scope = new Scope(session, { stamps, wait: DEFAULT_WAIT });
+  await runPart(session, scope, () => scope.close()).catch((error) => {
+    if (!refusesSavepoints(error)) throw error;
+    return joinOnMysql(session, stamps);
+  });
   noteGuard(session, stamps);
   await session.flush?.(); // the clear would drop pending writes
   await session.clear?.();
@@ -88,14 +92,14 @@ async function join(session: Session, stamps: string[]): Promise<void> {
   try {
     await run(session, `SAVEPOINT holdfast_guard; SELECT ${calls.join('; SELECT ')}; RELEASE holdfast_guard`);
   } catch (error) {
-    await undo(session, 'SAVEPOINT holdfast_guard');
+    await undo(session, 'SAVEPOINT holdfast_guard').catch(() => {});
     throw error;
   }
 }
 
 async function joinOnMysql(session: Session, stamps: string[]): Promise<void> {
   for (const stamp of stamps.toSorted()) {
-    await run(session, `CALL holdfast_join_v2('${stamp}', ${DEFAULT_WAIT}, false)`);
+    await run(session, `CALL holdfast_join('${stamp}', ${DEFAULT_WAIT})`);
   }
 }
 
@@ -105,7 +109,8 @@ async function joinOnMysql(session: Session, stamps: string[]): Promise<void> {
  * `transaction()` where you can begin the transaction yourself.
  *
  * If the work fails, its statements are rolled back, its error is thrown, and the transaction can go on. Only
- * postgres.js fails the whole transaction after any failed statement.
+ * postgres.js fails the whole transaction after any failed statement, and MariaDB does if the transaction has read an
+ * Aria table before the call.
  *
  * If the server has rolled the whole transaction back, this call and `Grant.guard()` begin a read-only transaction in
  * its place, so that no later write commits by itself. A COMMIT of that transaction fails on PostgreSQL. On MySQL it
@@ -116,8 +121,8 @@ async function joinOnMysql(session: Session, stamps: string[]): Promise<void> {
  * @param key 1 to 2,048 bytes in UTF-8
  * @returns the result of the one run: bytes or a JSON value. A `Date` comes back as text
  * @throws HoldfastError `HF_BUSY` if the wait ends first, `HF_MISMATCH` for another request, and `HF_RESULT_LOST` for a
- *   result that cannot be stored or read. After `HF_RETRY` or `HF_ETRANSACTION`, roll the whole transaction back: it
- *   may be lost, as after a deadlock on MySQL. The work's error is the `cause` then
+ *   result that cannot be stored or read. After `HF_RETRY`, `HF_EUNREACHABLE` or `HF_ETRANSACTION`, roll the whole
+ *   transaction back: it may be lost, as after a deadlock on MySQL. The work's error is the `cause` then
  */
 export function onceIn<T, IsJson extends boolean = false>(
   transaction: object,

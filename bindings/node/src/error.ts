@@ -66,7 +66,10 @@ export const ErrorCode = Object.freeze({
    * and one limit.
    */
   CONFLICT: 'HF_ECONFLICT',
-  /** The store has not replied in time. Try later; the agent reconnects by itself. */
+  /**
+   * The store or the database has not replied in time, or a transaction has lost its connection before the commit. Try
+   * later; the agent reconnects by itself.
+   */
   UNREACHABLE: 'HF_EUNREACHABLE',
   /** Too few of the store's servers have replied. Try later. */
   NO_QUORUM: 'HF_ENOQUORUM',
@@ -86,6 +89,11 @@ export const ErrorCode = Object.freeze({
   AGENT: 'HF_EAGENT',
   /** A transaction was used wrongly, or the database lacks Holdfast's current schema. The message says which. */
   TRANSACTION: 'HF_ETRANSACTION',
+  /**
+   * The commit of `transaction()` may or may not have succeeded, as when the connection breaks. The driver's error is
+   * the `cause`. Repeat a call that has a key. Without a key, look at the data first.
+   */
+  IN_DOUBT: 'HF_EINDOUBT',
 } as const);
 
 /** One of the constants in `ErrorCode`. */

@@ -3,9 +3,11 @@
 import { HoldfastError } from './error';
 import { sessionOf } from './sql/recognise';
 import { findServerError, howToInstall } from './sql/refusals';
-import { MYSQL_EXISTING, MYSQL_TOO_OLD, SCHEMA } from './sql/schema.generated';
-import { isObject, type Dialect, type Session } from './sql/session';
-import { findAnswer, isInTransaction, newNonce, run } from './sql/statements';
+import { MYSQL_EXISTING, MYSQL_REPLACE, MYSQL_TOO_OLD, SCHEMA } from './sql/schema.generated';
+import { isObject, type Dialect, type Session, type Transact } from './sql/session';
+import { END_TRANSACTION, findAnswer, isInTransaction, newNonce, run, tryToRun } from './sql/statements';
+import { borrow } from './transaction/commit';
+import { transactOnPool } from './transaction/driver';
 
 /** The account may not create or replace an object, or the server is read-only. */
 const MAY_NOT_INSTALL = /^(42501|25006|1044|1142|1290|1792|1836)$/;
@@ -27,7 +29,7 @@ export function installGuards(database: object, options: InstallOptions | undefi
  * schema's owner.
  *
  * @param database a pool or connection of pg, mysql2 or mariadb, the main object of a library that Holdfast knows, or
- *   one from `adapt()`
+ *   a connection from `adapt()`
  * @throws HoldfastError `HF_ETRANSACTION` inside a transaction, which MySQL would commit, if the account may not make a
  *   change that the schema needs, and if the schema needs a repair, as when its tables were dropped
  */
@@ -42,12 +44,31 @@ export async function installGuards(database: object, options?: InstallOptions, 
   try {
     for (const statement of SCHEMA[session.dialect]) {
       const name = /IF NOT EXISTS (holdfast_\w+)/.exec(statement)?.[1];
-      if (!name || !existing.includes(`<${name}>`)) await run(session, statement);
+      if (name && existing.includes(`(${name})`)) await onOneConnection(session, database, (one) => replace(one, name, statement));
+      else if (!name || !existing.includes(`<${name}>`)) await run(session, statement);
     }
   } catch (error) {
     throw explainFailure(error, session.dialect);
   }
   if (seconds) await run(session, `${session.dialect === 'mysql' ? 'CALL' : 'SELECT'} holdfast_take_over(${seconds})`);
+}
+
+function onOneConnection(session: Session, database: object, use: (one: Session) => Promise<void>): Promise<void> {
+  if (session.role !== 'pool') return use(session);
+  const transact: Transact = session.transactAnew ?? ((body) => transactOnPool(database, body));
+  return borrow(transact, (one) => run(one, END_TRANSACTION).then(() => use(one)));
+}
+
+/** The steps change the session's settings, and the last one restores them. */
+async function replace(session: Session, name: string, creation: string): Promise<void> {
+  const definition = creation.slice(creation.indexOf(`IF NOT EXISTS ${name}`) + 'IF NOT EXISTS '.length);
+  const steps = MYSQL_REPLACE.map((step) => step.split('NAME').join(name).split('DEFINITION').join(definition));
+  try {
+    for (const sql of steps) await run(session, sql);
+  } catch (error) {
+    await tryToRun(session, ...steps.slice(-1));
+    throw error;
+  }
 }
 
 function explainFailure(error: unknown, dialect: Dialect): unknown {

@@ -5,7 +5,7 @@ import { countRefusal } from '../metrics/outcomes';
 import { watchTakeOvers } from '../metrics/take-overs';
 import { surviveEnd } from '../sql/connection';
 import { transactionOf } from '../sql/recognise';
-import type { Session } from '../sql/session';
+import { hasLibraryEnded, type Session } from '../sql/session';
 import { enclosingOf } from '../transaction/enclosing';
 import { listNames } from '../warning';
 import { withFreshCache } from './cache';
@@ -26,9 +26,14 @@ import { Turn } from './turn';
  * it. A call inside the work of another with the same transaction and names does not clear the cache again. If the work
  * fails, its error is thrown, and the rollback is left to the caller.
  *
+ * The work must neither commit nor roll back, and must await its statements. On MySQL, it must not release a savepoint
+ * from before the call, or leave one of its own open.
+ *
  * Calls in one transaction may overlap, as in `Promise.all()`. Let all of them end before you roll back. On MySQL, a
- * deadlock in the work of one lets the statements of the others commit by themselves, except in a `transaction()` with
- * a driver's pool or connection. Those calls then fail with `HF_ETRANSACTION`, so check the data before you start over.
+ * call that fails waits up to 2 s for the work of the others. If a library still rolls back during the work, the server
+ * closes the connection, so that no permission to write goes back to the pool. A deadlock in the work of one call lets
+ * the statements of the others commit by themselves, except in a `transaction()` with a driver's pool or connection.
+ * Those calls then fail with `HF_ETRANSACTION`, so check the data before you start over.
  *
  * If MySQL has rolled the transaction back, the call begins a read-only one in its place, as `onceIn()` does.
  *
@@ -42,8 +47,9 @@ import { Turn } from './turn';
  * @returns the work's result
  * @throws HoldfastError `HF_BUSY` if the wait ends first, after which the transaction can go on. `HF_RETRY` for a
  *   deadlock, or a snapshot that has missed a holder: roll back and start over, as `transaction()` does with `retries`.
- *   `HF_ETRANSACTION` if no transaction is open, if it has failed or lost the lock during the work, or if the schema
- *   is not installed or not current
+ *   `HF_ETRANSACTION` if no transaction is open, if it has failed, ended or lost the lock during the work, or if the
+ *   schema is not installed or not current. `HF_EUNREACHABLE` if the server has not confirmed the lock within 10 s after
+ *   the work
  */
 export function lockIn<T>(
   transaction: object,
@@ -73,16 +79,19 @@ export async function lockIn(transaction: object, names: unknown, third?: unknow
 
 async function lockAround(session: Session, terms: Terms, work: () => Promise<unknown>): Promise<unknown> {
   const turn = new Turn(session);
-  const held = await counted(terms, () => turn.take(() => lock(session, terms)));
-  let result: unknown;
   try {
-    result = await work();
+    const held = await counted(terms, () => turn.take(() => lock(session, terms, turn.hasSibling)));
+    const result = await turn.work(work).catch(async (error) => {
+      await held.giveUp();
+      throw error;
+    });
+    await held.end();
+    return result;
   } catch (error) {
-    await held.giveUp();
-    return turn.fail(error);
+    return await turn.fail(error);
+  } finally {
+    turn.leave();
   }
-  await held.end();
-  return result;
 }
 
 async function counted({ meter, names }: Terms, lock: () => Promise<Held>): Promise<Held> {
@@ -98,11 +107,12 @@ async function counted({ meter, names }: Terms, lock: () => Promise<Held>): Prom
   }
 }
 
-async function lock(session: Session, terms: Terms): Promise<Held> {
+async function lock(session: Session, terms: Terms, hasSibling: boolean): Promise<Held> {
   const stopWatching = watchTakeOvers(session, terms);
   try {
-    if (session.kind === 'library' && session.isIdle?.()) throw noTransaction();
-    return await (session.dialect === 'mysql' ? lockOnMysql(session, terms) : lockOnPostgresql(session, terms));
+    if (hasLibraryEnded(session)) throw noTransaction();
+    if (session.dialect === 'postgresql') return await lockOnPostgresql(session, terms);
+    return await lockOnMysql(session, terms, hasSibling);
   } catch (error) {
     if (!(error instanceof HoldfastError)) throw error;
     throw new HoldfastError(error.code, `cannot lock ${listNames(terms.names)}: ${error.message}`, {

@@ -1,20 +1,15 @@
 // SPDX-License-Identifier: MIT
 /** Ends the permission of one `lockIn()` to write protected rows on MySQL, which no commit or rollback would end. */
-import { hasCode } from '../error';
-import { close } from '../sql/connection';
+import { hasCode, HoldfastError } from '../error';
+import { close, inTime } from '../sql/connection';
 import { seal } from '../sql/part';
-import { codeOf } from '../sql/refusals';
-import type { Session } from '../sql/session';
+import { codeOf, isOutOfReach, messageOf } from '../sql/refusals';
+import { hasLibraryEnded, type Session } from '../sql/session';
+import { run, tryToRun } from '../sql/statements';
 import { enclosingOf } from '../transaction/enclosing';
-import { warnOnce } from '../warning';
-import type { Steps } from './steps';
-import { hasWorkEnded, isIdleDriver, type Held } from './terms';
+import { endedByWork, type Held } from './terms';
 
-/** After these refusals, the permission is gone. */
-const FAILED_PROOF = /^LK0(08|10|16)$/;
-const ENDED_BY_WORK =
-  'the work of a lockIn() seems to have ended its transaction; if it has caught a deadlock instead, its writes are ' +
-  'lost. Commit or roll back after lockIn() has returned';
+const PROVES = { nothing: 0, lockWasKept: 2 };
 
 /** Whether `transaction()` will end a permission. A library's savepoint could free the lock unseen. */
 export function lastsUntilEnd(session: Session): boolean {
@@ -35,57 +30,58 @@ export class Permission implements Held {
     private readonly session: Session,
     /** The driver's connection, which still takes statements after the library has ended its transaction. */
     private readonly connection: Session | undefined,
-    private readonly steps: Steps,
+    private readonly tag: string,
     private readonly hasWork: boolean,
   ) {}
 
   async end(): Promise<void> {
-    if (hasWorkEnded(this.session)) return this.#leaveOrClose();
     if (!this.hasWork && lastsUntilEnd(this.session)) return void enclosingOf(this.session)?.permissions.push(this);
-    const wasIdle = isIdleDriver(this.session);
-    try {
-      await (this.hasWork ? this.steps.leaveAndProve() : this.steps.leave(this.session));
-    } catch (error) {
-      const code = codeOf(error) ?? '';
-      const isBare = this.session.role === 'connection' && !enclosingOf(this.session);
-      if (code === 'LK016' && isBare) return warnOnce('ended by work', ENDED_BY_WORK);
-      const isClosed = !FAILED_PROOF.test(code) && !(await this.#leaveAgain(error));
-      if (isClosed && isBare && wasIdle) return warnOnce('ended by work', ENDED_BY_WORK);
-      throw error;
-    }
+    await this.#endWork(this.hasWork ? PROVES.lockWasKept : PROVES.nothing);
   }
 
   /** Returns the error of its statement, if that has failed. */
-  async giveUp(): Promise<unknown> {
-    if (hasWorkEnded(this.session)) return this.#leaveOrClose();
+  giveUp(): Promise<unknown> {
+    return this.#endWork(PROVES.nothing).catch((error) => error);
+  }
+
+  async #endWork(proves: number): Promise<void> {
+    if (hasLibraryEnded(this.session)) {
+      this.#endBehindLibrary();
+      throw endedByWork();
+    }
+    const wasIdle = this.connection?.isIdle?.();
     try {
-      await this.steps.leave(this.session);
-      return undefined;
-    } catch (error) {
-      await this.#leaveAgain(error);
-      return error;
+      await inTime(this.session, run(this.session, this.#statement(proves)));
+    } catch (cause) {
+      if (codeOf(cause) === 'LK010' || hasCode(cause, 'HF_EUNREACHABLE')) throw cause;
+      await this.#endAfter(cause);
+      if (isOutOfReach(cause)) throw withoutRoutine(cause);
+      throw wasIdle ? endedByWork({ cause }) : cause;
     }
   }
 
-  /**
-   * A cancelled statement may not have run, and Galera reports a rollback in place of running the next one. Returns
-   * whether the connection has taken the statement.
-   */
-  async #leaveAgain(error: unknown): Promise<boolean> {
+  /** A cancelled statement may not have run, and Galera reports a rollback in place of running the next one. */
+  async #endAfter(error: unknown): Promise<void> {
     if (hasCode(error, 'HF_RETRY')) await seal(this.session);
-    try {
-      await this.steps.leave(this.session);
-      return true;
-    } catch {
-      if (this.session.kind === 'driver') close(this.session);
-      else this.#leaveOrClose();
-      return false;
+    for (const sql of [this.#statement(PROVES.nothing), 'SELECT NULL INTO @holdfast_passed']) {
+      if (await tryToRun(this.session, sql)) return;
     }
+    if (this.session.kind === 'driver') close(this.session);
+    else this.#endBehindLibrary();
   }
 
-  /** The statement may queue behind a slow one of the connection's next user, so it is not awaited. */
-  #leaveOrClose(): void {
-    const { connection, steps } = this;
-    if (connection) steps.leave(connection).catch(() => close(connection));
+  /** The connection may have its next user, whose permission must stay, and whose statement may be slow. */
+  #endBehindLibrary(): void {
+    const { connection } = this;
+    if (connection) run(connection, this.#statement(PROVES.nothing)).catch(() => close(connection));
   }
+
+  #statement(proves: number): string {
+    return `CALL holdfast_end_work('${this.tag}', ${proves})`;
+  }
+}
+
+function withoutRoutine(error: unknown): HoldfastError {
+  const advice = 'if the work has chosen another database with USE, it must switch back before it returns';
+  return new HoldfastError('HF_ETRANSACTION', `${messageOf(error)}; ${advice}`, { cause: error });
 }

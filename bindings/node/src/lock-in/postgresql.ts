@@ -3,35 +3,34 @@
  * A transaction lock on PostgreSQL, where an error would fail the whole transaction. The server itself catches the
  * error. A savepoint of the client would also undo the statements that other tasks have sent in the meantime.
  */
+import { inTime } from '../sql/connection';
 import { translateRefusal } from '../sql/refusals';
 import type { Session } from '../sql/session';
 import { findAnswer, newNonce, run } from '../sql/statements';
-import { within } from '../timers';
 import { enclosingOf } from '../transaction/enclosing';
-import { hasWorkEnded, isIdleDriver, noTransaction, type Held, type Terms } from './terms';
+import { endedByWork, noTransaction, type Held, type Terms } from './terms';
 
 const SETTING = "'holdfast.lock_answer'";
-/** The proof queues behind a cursor that the work has left open, which the caller reads only after this call. */
-const PROOF_PATIENCE = 2000;
 
-export async function lockOnPostgresql(session: Session, terms: Terms): Promise<Held> {
-  await lock(session, terms);
-  // The server takes the lock away only by failing the transaction. transaction() has its own proof of that.
-  const needsProof = terms.hasWork && !enclosingOf(session);
+export async function lockOnPostgresql(session: Session, { digests, literal, wait, hasWork }: Terms): Promise<Held> {
+  const tag = newNonce();
+  const needsProof = hasWork && !enclosingOf(session); // transaction() has its own
+  const call = needsProof ? `holdfast_begin_work('${tag}', '${digests}', ${wait})` : `holdfast_lock(${literal}, ${wait})`;
+  await lock(session, call, tag);
   return {
     async end() {
-      if (!needsProof || hasWorkEnded(session) || isIdleDriver(session)) return;
-      await within(PROOF_PATIENCE, run(session, 'SELECT 1'));
+      if (!needsProof) return;
+      if (session.isIdle?.()) throw endedByWork();
+      await inTime(session, run(session, `SELECT 1 FROM holdfast_end_work('${tag}')`)); // Prisma cannot read a void
     },
     async giveUp() {},
   };
 }
 
-async function lock(session: Session, { literal, wait }: Terms): Promise<void> {
-  const nonce = newNonce();
+async function lock(session: Session, call: string, nonce: string): Promise<void> {
   const answerWith = (value: string): string => `PERFORM set_config(${SETTING}, 'hf1:${nonce}:' || ${value}, true);`;
   const block =
-    `BEGIN PERFORM holdfast_lock(${literal}, ${wait}); ${answerWith("'locked'")} ` +
+    `BEGIN PERFORM ${call}; ${answerWith("'locked'")} ` +
     `EXCEPTION WHEN OTHERS THEN ${answerWith('SQLSTATE || SQLERRM')} END`;
   await run(session, `DO '${block.replaceAll("'", "''")}'`);
   const answer = findAnswer(await run(session, `SELECT current_setting(${SETTING}, true) AS v`), nonce);

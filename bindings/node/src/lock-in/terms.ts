@@ -4,7 +4,6 @@ import { HoldfastError } from '../error';
 import type { Meter } from '../metrics/meter';
 import { checkText, DEFAULT_WAIT, digestOf, wholeWait } from '../sql/mark';
 import { findSession } from '../sql/recognise';
-import type { Session } from '../sql/session';
 import { meterAtHand } from '../transaction/context';
 import { invalid } from '../transaction/options';
 
@@ -15,14 +14,14 @@ export interface LockInOptions {
   /** The longest wait in milliseconds, after which the call rejects with `HF_BUSY`. The default is 10,000. */
   wait?: number;
   /**
-   * A pool of mysql2 or mariadb for the transaction's database. On MySQL, take-over needs a second connection to end a
-   * silent holder. The option is not needed with TypeORM, Sequelize or MikroORM, or in a `transaction()` with a
-   * driver's pool. In any other `transaction()` without the option, the call fails with `HF_BUSY` and then ends the
-   * holder, so that the next call passes. For that, an adapted library needs the same function as `begin` in each call.
+   * A pool of mysql2 or mariadb for the transaction's database. On MySQL, take-over needs a connection outside a
+   * transaction. After a wait in vain, the call ends a silent holder through this pool, and then waits once more. If the
+   * pool gives no connection within a second, the call fails with `HF_BUSY`, and its request stays in the pool's queue.
+   * A separate pool of one connection avoids that queue.
    *
-   * Pass a separate pool of one connection with Prisma, which can take many seconds to serve a transaction from a full
-   * pool, and with MikroORM 7, which cannot open a connection beyond its pool. Do so too if a hook of the pool supplies
-   * your password, because Holdfast opens such a connection without the hooks.
+   * The option is not needed with TypeORM, Sequelize or MikroORM, or in a `transaction()`. There the call fails with
+   * `HF_BUSY` and then ends the holder, so that a later call passes. For that, an adapted library needs the same
+   * function as `begin` in each call.
    */
   takeOverThrough?: { getConnection: unknown };
 }
@@ -84,14 +83,13 @@ function isMysqlPool(pool: unknown): boolean {
   return session?.kind === 'driver' && session.role === 'pool' && session.dialect === 'mysql';
 }
 
-/** Whether the work has committed or rolled back through its library, which it may do as its last step. */
-export function hasWorkEnded(session: Session): boolean {
-  return session.kind === 'library' && !session.timesOut && session.isIdle?.() === true;
-}
-
-/** Whether a driver's connection had no transaction at its last answer. It may have been closed since. */
-export function isIdleDriver(session: Session): boolean {
-  return session.kind === 'driver' && session.isIdle?.() === true;
+export function endedByWork(options?: { cause: unknown }): HoldfastError {
+  return new HoldfastError(
+    'HF_ETRANSACTION',
+    'the transaction has ended during the work of lockIn(), so its writes may have committed or be lost; commit or ' +
+      'roll back only after lockIn() has returned',
+    options,
+  );
 }
 
 export function noTransaction(): HoldfastError {

@@ -3,13 +3,18 @@
 import { hasCode } from '../error';
 import { codeOf } from '../sql/refusals';
 import type { Session } from '../sql/session';
+import { within } from '../timers';
+import { enclosingOf } from '../transaction/enclosing';
 
-const READ_ONLY = '1792';
+const [READ_ONLY, DEADLOCK] = ['1792', '1213'];
+/** The work of a sibling may itself await the call that has failed. */
+const SIBLING_PATIENCE = 2000;
 
 interface Queue {
   last?: Promise<unknown>;
   /** The error of the latest call that has met a conflict. */
   conflict?: unknown;
+  running: Set<Turn>;
 }
 
 const queues = new WeakMap<object, Queue>();
@@ -17,11 +22,23 @@ const queues = new WeakMap<object, Queue>();
 export class Turn {
   readonly #queue: Queue;
   readonly #earlierConflict: unknown;
+  /** The calls whose work had begun before this call, and so may have made it. */
+  readonly #elders: Turn[];
+  readonly #ending: Promise<void>;
+  #end = (): void => {};
+  #isWorking = false;
 
-  constructor({ identity }: Session) {
-    this.#queue = queues.get(identity) ?? {};
+  constructor(private readonly session: Session) {
+    this.#queue = queues.get(session.identity) ?? { running: new Set() };
+    queues.set(session.identity, this.#queue);
     this.#earlierConflict = this.#queue.conflict;
-    queues.set(identity, this.#queue);
+    this.#elders = [...this.#queue.running].filter((turn) => turn.#isWorking);
+    this.#ending = new Promise((resolve) => (this.#end = resolve));
+    this.#queue.running.add(this);
+  }
+
+  get hasSibling(): boolean {
+    return this.#siblings().length > 0;
   }
 
   take<T>(lock: () => Promise<T>): Promise<T> {
@@ -29,13 +46,40 @@ export class Turn {
     this.#queue.last = locking.catch((error) => {
       if (hasCode(error, 'HF_RETRY')) this.#queue.conflict = error;
     });
-    return locking.catch((error) => this.fail(error));
+    return locking;
   }
 
-  /** On MySQL, a read-only transaction follows a lock's deadlock. A write that it refuses shares that error. */
+  work<T>(work: () => Promise<T>): Promise<T> {
+    this.#isWorking = true;
+    return work();
+  }
+
+  leave(): void {
+    this.#queue.running.delete(this);
+    this.#end();
+  }
+
+  /**
+   * The caller will roll back, so on MySQL the siblings get the time to end their permissions first. `transaction()` sees
+   * to that itself.
+   */
   async fail(error: unknown): Promise<never> {
-    if (codeOf(error) !== READ_ONLY) throw error;
-    await this.#queue.last;
-    throw this.#queue.conflict === this.#earlierConflict ? error : this.#queue.conflict;
+    this.leave();
+    if (this.session.dialect !== 'mysql') throw error;
+    const awaitsSiblings = this.hasSibling && !enclosingOf(this.session);
+    if (awaitsSiblings || codeOf(error) === READ_ONLY) await this.#queue.last;
+    if (awaitsSiblings) await within(SIBLING_PATIENCE, Promise.all(this.#siblings().map((turn) => turn.#ending)));
+    throw this.#stemsFromConflict(error) ? this.#queue.conflict : error;
+  }
+
+  /** A read-only transaction follows a lock's deadlock, so no write of this call has committed. */
+  #stemsFromConflict(error: unknown): boolean {
+    const { conflict } = this.#queue;
+    if (conflict === this.#earlierConflict) return false;
+    return codeOf(error) === READ_ONLY || (codeOf(error) === 'LK010' && codeOf(conflict) === DEADLOCK);
+  }
+
+  #siblings(): Turn[] {
+    return [...this.#queue.running].filter((turn) => turn !== this && !this.#elders.includes(turn));
   }
 }

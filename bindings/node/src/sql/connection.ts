@@ -1,8 +1,12 @@
 // SPDX-License-Identifier: MIT
 /** The connection of pg, mysql2 or mariadb under a transaction. */
 import type { EventEmitter } from 'node:events';
+import { HoldfastError } from '../error';
+import { within } from '../timers';
 import { findSession } from './recognise';
 import { hasMethod, type Session } from './session';
+
+const ANSWER_PATIENCE = 10_000;
 
 const listenedTo = new WeakSet<object>();
 
@@ -15,6 +19,18 @@ export async function connectionOf(session: Session): Promise<Session | undefine
 /** Closes a connection of mysql2 or mariadb, and takes it out of its pool. */
 export function close({ identity }: Session): void {
   if (hasMethod(identity, 'destroy')) (identity as { destroy(): unknown }).destroy();
+}
+
+/** Awaits a statement that waits for no lock. Without an answer, the session's state is unknown, so MySQL's is closed. */
+export async function inTime<T>(session: Session, answer: Promise<T>): Promise<T> {
+  const answered = await within(ANSWER_PATIENCE, Promise.all([answer]));
+  if (answered) return answered[0];
+  const connection = await connectionOf(session).catch(() => undefined);
+  if (connection) close(connection);
+  throw new HoldfastError(
+    'HF_EUNREACHABLE',
+    'the database has not answered within 10 s; roll back, and check that no statement or cursor was still running',
+  );
 }
 
 /**

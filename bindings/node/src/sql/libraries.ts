@@ -6,15 +6,21 @@
 import { HoldfastError } from '../error';
 import { warnOfResultCache } from '../warning';
 import { prisma8Session } from './prisma-8';
-import { hasMethod, type Dialect, type Lend, type Role, type Session, type Transact } from './session';
+import { hasMethod, type Dialect, type Role, type Session, type Transact } from './session';
 
 const DRIZZLE_KIND = Symbol.for('drizzle:entityKind');
 const PRISMA_SCOPE = Symbol.for('prisma.client.transaction.scope_context');
+
+/** The installer may wait for other transactions, far beyond Prisma's default limits. */
+const PRISMA_PATIENCE = { maxWait: 60_000, timeout: 3_600_000 };
+
+type Body = Parameters<Transact>[0];
 
 interface Prisma {
   _activeProvider?: string;
   _engineConfig?: object;
   [PRISMA_SCOPE]?: { scopeState?: { stack?: unknown[] } };
+  $transaction(body: Body, options: object): unknown;
   $queryRawUnsafe(sql: string): unknown;
   $executeRawUnsafe(sql: string): unknown;
 }
@@ -29,6 +35,7 @@ interface Knex {
   parentTransaction?: object;
   commit?(): unknown;
   isCompleted?(): boolean;
+  transaction(body: Body): unknown;
   raw(sql: string): unknown;
 }
 
@@ -39,6 +46,7 @@ interface Kysely {
   isRolledBack?: boolean;
   getExecutor?(): { adapter?: object };
   withoutPlugins(): Kysely;
+  transaction(): { execute(body: Body): unknown };
   selectNoFrom(select: (builder: { val(value: number): { as(name: string): object } }) => object): {
     compile(): { sql: string };
   };
@@ -49,6 +57,7 @@ interface Drizzle {
   dialect: { constructor: { [DRIZZLE_KIND]?: string } };
   session: { client?: unknown };
   nestedIndex?: number;
+  transaction(body: Body): unknown;
   execute(sql: string): unknown;
 }
 
@@ -66,14 +75,10 @@ interface TypeOrm {
 interface TypeOrmSource {
   options: { type: string; cache?: { alwaysEnabled?: boolean } };
   createQueryRunner(): TypeOrm & { release(): unknown };
-  initialize(): Promise<unknown>;
-  destroy(): Promise<unknown>;
 }
 
 interface Sequelize {
-  config: { replication?: { write?: object } };
-  close(): Promise<unknown>;
-  transaction(options: object, body: (transaction: unknown) => Promise<unknown>): unknown;
+  transaction(options: object, body: Body): unknown;
   getDialect(): string;
   query(sql: string, options: object): unknown;
 }
@@ -120,12 +125,14 @@ function hasRows(sql: string): boolean {
 
 function prismaSession(prisma: Prisma): Session {
   const depth = prisma[PRISMA_SCOPE]?.scopeState?.stack?.length ?? 0;
+  const isPool = hasMethod(prisma, '$connect');
   return {
     kind: 'library',
     dialect: dialectOf('Prisma client', prisma._activeProvider),
-    role: roleOf(!hasMethod(prisma, '$connect'), depth > 1),
+    role: roleOf(!isPool, depth > 1),
     identity: prisma,
     origin: prisma._engineConfig,
+    transactAnew: isPool ? (body) => prisma.$transaction(body, PRISMA_PATIENCE) : undefined,
     timesOut: true,
     send: (sql) => (hasRows(sql) ? prisma.$queryRawUnsafe(sql) : prisma.$executeRawUnsafe(sql)),
   };
@@ -151,6 +158,7 @@ function knexSession(knex: Knex): Session {
     role: roleOf(knex.isTransaction === true, isKnexSavepoint(knex)),
     identity: knex,
     origin: knex.client.config,
+    transactAnew: knex.isTransaction ? undefined : (body) => knex.transaction(body),
     send: (sql) => knex.raw(sql),
     isIdle: () => knex.isCompleted?.(),
     client: () => knex.client.acquireConnection(), // a transaction gives its own, which needs no release
@@ -170,6 +178,7 @@ function kyselySession(given: Kysely): Session {
     role: roleOf(given.isTransaction, false),
     identity: given,
     origin: given.getExecutor?.().adapter,
+    transactAnew: given.isTransaction ? undefined : (body) => kysely.transaction().execute(body),
     send: (sql) =>
       kysely.executeQuery({
         sql,
@@ -196,6 +205,7 @@ function drizzleSession(drizzle: Drizzle): Session {
     role: roleOf(hasMethod(drizzle, 'rollback'), (drizzle.nestedIndex ?? 0) > 0),
     identity: drizzle,
     origin: drizzle.dialect,
+    transactAnew: hasMethod(drizzle, 'rollback') ? undefined : (body) => drizzle.transaction(body),
     usesPostgresJs,
     hidesSavepoints: usesPostgresJs,
     send: (sql) => drizzle.execute(sql),
@@ -220,7 +230,6 @@ function typeOrmSession(given: TypeOrm): Session {
     identity: runner ?? manager,
     origin: source,
     transactAnew: source && withoutSubscribers(source),
-    lendOutside: source && throughNewSource(source),
     send: (sql) => manager.query(sql),
     isIdle: () => runner && (!runner.isTransactionActive || (runner.transactionDepth ?? 0) < depth),
     client: () => runner?.databaseConnection,
@@ -240,35 +249,6 @@ function withoutSubscribers(source: TypeOrmSource): Transact {
   };
 }
 
-/** The new data source has the old one's address and account, and nothing that acts at its start. */
-function throughNewSource(source: TypeOrmSource): Lend {
-  return async (use) => {
-    const lists = { entities: [], subscribers: [], migrations: [] };
-    const switches = { synchronize: false, dropSchema: false, migrationsRun: false, cache: false, logging: false };
-    const twin = newLike(source, { ...source.options, ...lists, ...switches });
-    await twin.initialize();
-    try {
-      const runner = twin.createQueryRunner();
-      await use(typeOrmSession(runner)).finally(() => runner.release());
-    } finally {
-      await twin.destroy();
-    }
-  };
-}
-
-function newLike<T extends object>(model: T, options: object): T {
-  return new (model.constructor as new (options: object) => T)(options);
-}
-
-function throughNewSequelize(sequelize: Sequelize): Lend {
-  return async (use) => {
-    const { config } = sequelize;
-    const own = { dialect: sequelize.getDialect(), replication: false, pool: { max: 1 }, logging: false };
-    const twin = newLike(sequelize, { ...config, ...config.replication?.write, ...own });
-    await use(sequelizeSession(twin)).finally(() => twin.close());
-  };
-}
-
 /** A `transaction` of null keeps Sequelize from taking the one of its CLS namespace. */
 function sequelizeSession(sequelize: Sequelize, transaction: SequelizeTransaction | null = null): Session {
   // They override the application's defaults. With `bind` or `replacements`, Sequelize would rewrite `$` or `:`.
@@ -280,7 +260,6 @@ function sequelizeSession(sequelize: Sequelize, transaction: SequelizeTransactio
     identity: transaction ?? sequelize,
     origin: sequelize,
     transactAnew: (body) => sequelize.transaction({ logging: false }, body),
-    lendOutside: throughNewSequelize(sequelize),
     // With version 3 of mariadb, Sequelize 6 fails on the rows of a RAW query.
     send: (sql) => sequelize.query(sql, { ...options, type: hasRows(sql) ? 'SELECT' : 'RAW' }),
     isIdle: () => transaction?.finished !== undefined,

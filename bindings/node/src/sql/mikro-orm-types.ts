@@ -9,7 +9,7 @@ export interface EntityManager {
     get(key: 'context'): (name: string) => EntityManager | undefined;
   };
   getTransactionContext(): object | undefined;
-  getConnection(type: 'write'): { transactional: Transact; getKnex?(): Knex; getClient?(): object };
+  getConnection(type: 'write'): { transactional: Transact; getKnex?(): object; getClient?(): object };
   getEventManager(): { registerSubscriber(subscriber: object): void };
   getUnitOfWork(useContext?: boolean): UnitOfWork;
   fork(options?: { clear?: boolean; useContext?: boolean }): EntityManager;
@@ -17,11 +17,6 @@ export interface EntityManager {
   persist(entities: object[]): unknown;
   clear(): void;
   flush(): Promise<void>;
-}
-
-export interface Knex {
-  client: { acquireRawConnection(): Promise<unknown>; destroyRawConnection(connection: unknown): Promise<unknown> };
-  raw(sql: string): { connection(connection: unknown): unknown };
 }
 
 export interface UnitOfWork {

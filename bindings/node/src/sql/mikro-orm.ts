@@ -4,8 +4,8 @@ import { warnOfResultCache } from '../warning';
 import { librarySession } from './libraries';
 import { detachAll } from './mikro-orm-detached';
 import { followForks, subscribe } from './mikro-orm-events';
-import type { EntityManager, Knex } from './mikro-orm-types';
-import { hasMethod, type Lend, type Session } from './session';
+import type { EntityManager } from './mikro-orm-types';
+import { hasMethod, type Session } from './session';
 
 export function isEntityManager(object: object): object is EntityManager {
   return hasMethod(object, 'getTransactionContext') && hasMethod(object, 'getUnitOfWork');
@@ -24,17 +24,8 @@ export function mikroOrmSession(em: object): Session | undefined {
     ...session,
     role: 'savepointName' in transaction ? 'savepoint' : session.role,
     transactAnew: (body) => connection.transactional(body),
-    lendOutside: connection.getKnex && throughRawConnection(connection.getKnex(), session),
     clear: () => clear(em, transaction),
     flush: () => em.flush(),
-  };
-}
-
-function throughRawConnection(knex: Knex, session: Session): Lend {
-  return async (use) => {
-    const connection = await knex.client.acquireRawConnection();
-    const send = (sql: string): unknown => knex.raw(sql).connection(connection);
-    await use({ ...session, send }).finally(() => knex.client.destroyRawConnection(connection));
   };
 }
 

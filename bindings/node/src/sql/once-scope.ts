@@ -45,7 +45,7 @@ function isAnswerTooLarge(error: unknown): boolean {
   return codeOf(error) === '1301' || messageOf(error).startsWith('holdfast_open gave no answer');
 }
 
-/** The names that the key's mark can have, in the order in which holdfast_mark_name tries them. */
+/** The names that the key's mark can have, in the order in which holdfast_open tries them. */
 function namesOf(key: string): string[] {
   return key.includes('\0') ? [key, `#holdfast-sha256-${createHash('sha256').update(key).digest('hex')}`] : [key];
 }

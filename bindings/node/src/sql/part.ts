@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MIT
 /** Runs a part of a transaction, so that its failure leaves the rest as it was, or else says that the rest is lost. */
 import { hasCode, HoldfastError } from '../error';
+import { isCut } from '../transaction/ended';
 import { messageOf, translateConflict } from './refusals';
 import type { Scope } from './scope';
 import type { Session } from './session';
-import { run, tryToRun } from './statements';
+import { END_TRANSACTION, run, tryToRun } from './statements';
 
 const SAVEPOINT = 'SAVEPOINT holdfast_once';
 
@@ -18,7 +19,7 @@ const SEAL = {
     'BEGIN READ ONLY',
     "DECLARE holdfast_lost CURSOR WITH HOLD FOR SELECT holdfast_refuse('LK010', 'this transaction was lost')",
   ],
-  mysql: ['ROLLBACK', 'START TRANSACTION READ ONLY'],
+  mysql: [END_TRANSACTION, 'START TRANSACTION READ ONLY'],
 };
 
 /**
@@ -36,10 +37,11 @@ export async function runPart<T>(session: Session, scope: Scope, finish: (earlie
     if (!hasOwnSavepoint) await run(session, `RELEASE ${SAVEPOINT}`);
     return result;
   } catch (error) {
-    const isUndone = await (hasOwnSavepoint ? !hasBegun || scope.undo() : undo(session, SAVEPOINT));
+    const [undoing] = await Promise.allSettled([hasOwnSavepoint ? hasBegun && scope.undo() : undo(session, SAVEPOINT)]);
     // Any other failure of the opening may mean that there never was a transaction.
     const hadTransaction = hasBegun || hasCode(error, 'HF_RETRY', 'HF_BUSY');
-    if (isUndone || !hadTransaction) throw error;
+    if (undoing.status === 'fulfilled' || !hadTransaction) throw error;
+    if (isCut(undoing.reason)) throw cutOff(error);
     await seal(session);
     throw lost(error, hasBegun && session.dialect === 'mysql');
   }
@@ -50,9 +52,14 @@ export async function seal(session: Session): Promise<void> {
   await tryToRun(session, ...SEAL[session.dialect]);
 }
 
-/** Returns false if the savepoint is gone, because the transaction has ended. */
-export function undo(session: Session, savepoint: string): Promise<boolean> {
-  return tryToRun(session, `ROLLBACK TO ${savepoint}`, `RELEASE ${savepoint}`);
+/** It fails if the savepoint is gone, because the transaction has ended. */
+export async function undo(session: Session, savepoint: string): Promise<void> {
+  for (const verb of ['ROLLBACK TO', 'RELEASE']) await run(session, `${verb} ${savepoint}`);
+}
+
+function cutOff(cause: unknown): HoldfastError {
+  const finding = 'the connection was lost during this call, and the whole transaction with it; start over';
+  return new HoldfastError('HF_EUNREACHABLE', `${finding}. The cause: ${messageOf(cause)}`, { cause });
 }
 
 /** A conflict that reaches this call has stopped the work. After one that the work has caught, MySQL has gone on. */

@@ -26,7 +26,6 @@ export function prisma8Session(object: object): Session | undefined {
     dialect: 'postgresql',
     role: prisma.invalidated === undefined ? 'pool' : 'transaction',
     identity: prisma,
-    timesOut: true,
     hidesSavepoints: true,
     send: (sql) => send(prisma, sql),
     isIdle: () => prisma.invalidated,

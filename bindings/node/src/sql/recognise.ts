@@ -11,8 +11,9 @@ const adapted = new WeakMap<object, Session>();
 
 /**
  * Makes the transaction of any other library usable wherever Holdfast takes one. For `installGuards()` and
- * `pruneGuards()`, adapt the library's pool in the same way. On MySQL, an adapted transaction takes up to three more
- * round trips, because an unknown library might drop an error, and Holdfast therefore reads each routine's answer.
+ * `pruneGuards()`, adapt one of the library's connections in the same way, outside a transaction. On MySQL, an adapted
+ * transaction takes up to three more round trips, because an unknown library might drop an error, and Holdfast therefore
+ * reads each routine's answer.
  *
  * ```js
  * const begin = (fn) => db.tx((t) => fn(adapt(t, 'postgresql', (sql) => t.any(sql))));
@@ -45,7 +46,8 @@ export function adapt<T extends object>(
   }
   const clear = () => hooks.clear?.();
   const flush = () => hooks.flush?.();
-  adapted.set(transaction, { kind: 'sender', dialect, role: 'connection', identity: transaction, send, clear, flush });
+  const traits = { kind: 'sender', role: 'connection', timesOut: true } as const;
+  adapted.set(transaction, { ...traits, dialect, identity: transaction, send, clear, flush });
   return transaction;
 }
 

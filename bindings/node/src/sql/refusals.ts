@@ -22,7 +22,7 @@ const REFUSALS: [codes: RegExp, code: string, remedy?: string][] = [
   [CONFLICT, 'HF_RETRY', 'roll back and repeat the transaction'],
   [/^(55P03|1205)$/, 'HF_BUSY', `${NAME_IN_USE}; ${TAKE_OVER}`],
   [/^LK003$/, 'HF_EINVALID'],
-  [/^(LK004|LK010|LK011|LK013|LK014|LK015|LK016)$/, 'HF_ETRANSACTION'],
+  [/^(LK004|LK010|LK011|LK013|LK014|LK015|LK017)$/, 'HF_ETRANSACTION'],
   [/^(25P01|3B001)$/, 'HF_ETRANSACTION', NO_TRANSACTION],
   [/^25P02$/, 'HF_ETRANSACTION', 'a statement has failed and its error was ignored, so roll back'],
   [/^(25006|1792)$/, 'HF_ETRANSACTION', 'Holdfast needs a transaction that can write, on the primary'],
@@ -84,6 +84,11 @@ export function codeOf(error: unknown): string | undefined {
 /** Whether an error of MySQL has this SQLSTATE. Prisma calls it `state`. */
 export function hasSqlState(error: unknown, sqlState: string): boolean {
   return withCauses(error).some((each) => (each.sqlState ?? each.state) === sqlState);
+}
+
+/** MariaDB does so in a transaction that has read an Aria table. */
+export function refusesSavepoints(error: unknown): boolean {
+  return codeOf(error) === '1178';
 }
 
 /** Whether a routine does not exist, or is not granted. */

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: MIT
 /** The routines holdfast_open and holdfast_close, between which the server enforces a guard and a mark. */
-import { hasCode, HoldfastError } from '../error';
-import { monotonicNow } from '../lease';
+import { HoldfastError } from '../error';
 import { DEFAULT_KEEP, hexOf, resultIn, type Mark } from './mark';
 import { runWithResult } from './packet';
-import type { Session } from './session';
-import { findAnswer, newNonce, run, tryToRun, unknownAnswer } from './statements';
+import { hasLibraryEnded, type Session } from './session';
+import { findAnswer, newNonce, run, unknownAnswer } from './statements';
 
 /** What a routine has answered, or nothing if the library's response has no answer. */
 export type Answer = string | undefined;
@@ -36,7 +35,7 @@ export class Scope {
 
   /** Proves that the transaction is still the one that was opened, and completes the mark. */
   async close(stored?: Buffer): Promise<void> {
-    if (this.hasLibraryEnded) {
+    if (hasLibraryEnded(this.session)) {
       throw new HoldfastError(
         'HF_ETRANSACTION',
         'the transaction ended during the work; the work must not commit, roll back, or ignore a deadlock',
@@ -46,13 +45,9 @@ export class Scope {
     if (answer !== 'closed') throw unknownAnswer('holdfast_close', answer);
   }
 
-  /** On MySQL, rolls back all that followed `open()`. Returns false if the transaction has ended in the meantime. */
-  undo(): Promise<boolean> {
-    return tryToRun(this.session, `CALL holdfast_undo('${this.nonce}', '${this.#key}')`);
-  }
-
-  protected get hasLibraryEnded(): boolean {
-    return this.session.kind === 'library' && this.session.isIdle?.() === true;
+  /** On MySQL, rolls back all that followed `open()`. It fails if more than that is lost. */
+  async undo(): Promise<void> {
+    await run(this.session, `CALL holdfast_undo('${this.nonce}', '${this.#key}')`);
   }
 
   protected sendOpen(literals: string): Promise<Answer> {
@@ -86,34 +81,6 @@ export class Scope {
     const texts = [this.nonce, stamps.toSorted().join(','), this.#key, mark?.digest];
     return [...texts.map((text) => `'${text || '-'}'`), mark?.keep ?? DEFAULT_KEEP, wait].join(', ');
   }
-}
-
-/** A guard's scope in the application's transaction. On MySQL, holdfast_open_v2 lets a later holder end it. */
-export class GuardScope extends Scope {
-  protected override sendOpen(literals: string): Promise<Answer> {
-    return this.session.dialect === 'mysql' ? this.#openSigned(literals) : super.sendOpen(literals);
-  }
-
-  /** Only a timeout of holdfast_join_v2 says what take-over needs, so that routine has the last try. */
-  async #openSigned(literals: string): Promise<Answer> {
-    const open = (): Promise<Answer> => this.call(`holdfast_open_v2(${literals})`, 'run');
-    const deadline = monotonicNow() + this.terms.wait;
-    try {
-      return await open();
-    } catch (error) {
-      if (!hasCode(error, 'HF_BUSY')) throw monotonicNow() < deadline ? error : explainRollback(error);
-    }
-    for (const stamp of this.terms.stamps.toSorted())
-      await run(this.session, `CALL holdfast_join_v2('${stamp}', 0, false)`);
-    return open();
-  }
-}
-
-/** With innodb_rollback_on_timeout, a timeout ends the transaction, and has the code of any other conflict. */
-function explainRollback(error: unknown): unknown {
-  if (!hasCode(error, 'HF_RETRY')) return error;
-  const advice = 'if take-over is on, first send CALL holdfast_end_silent(stamp) outside a transaction';
-  return new HoldfastError('HF_RETRY', `${error.message}; ${advice}`, { cause: error.cause });
 }
 
 export function nested(finding: string): HoldfastError {

@@ -21,9 +21,6 @@ export interface Hooks {
 /** Runs `body` in a new transaction. It rolls back if `body` rejects. */
 export type Transact = (body: (transaction: unknown) => Promise<unknown>) => unknown;
 
-/** Lends a connection that has no open transaction, until `use` has ended. */
-export type Lend = (use: (connection: Session) => Promise<void>) => Promise<unknown>;
-
 export interface Session extends Hooks {
   /** A `driver` is pg, mysql2 or mariadb. A `sender` comes from `adapt()`. Any other that we know is a `library`. */
   readonly kind: 'driver' | 'library' | 'sender';
@@ -33,11 +30,9 @@ export interface Session extends Hooks {
   readonly identity: object;
   /** It is the same for all sessions of one pool, and is missing if the library has no such object. */
   readonly origin?: object;
-  /** Runs another transaction on the same pool, for a body that rejects. It is missing if the pool is hidden. */
+  /** Runs a new transaction on the library's pool, for a body that rejects. It is missing if the pool is hidden. */
   readonly transactAnew?: Transact;
-  /** Opens a connection outside the pool, on MySQL. It is missing if the library has no way to do that. */
-  readonly lendOutside?: Lend;
-  /** Only the library ends its transaction, and it may do so at a timeout. The connection is out of reach then. */
+  /** The library may roll back at a timeout, and its connection is out of reach then. */
   readonly timesOut?: boolean;
   /** The library's savepoints look like its transactions. Only the server can tell them apart. */
   readonly hidesSavepoints?: boolean;
@@ -48,6 +43,10 @@ export interface Session extends Hooks {
   isIdle?(): boolean | undefined;
   /** The driver's connection under a transaction, or a promise of it. It is missing if the library hides that. */
   client?(): unknown;
+}
+
+export function hasLibraryEnded(session: Session): boolean {
+  return session.kind === 'library' && session.isIdle?.() === true;
 }
 
 export function isObject(value: unknown): value is Record<PropertyKey, unknown> {

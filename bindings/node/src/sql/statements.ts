@@ -3,8 +3,11 @@
 import { randomBytes } from 'node:crypto';
 import { types } from 'node:util';
 import { HoldfastError } from '../error';
-import { translateRefusal } from './refusals';
+import { refusesSavepoints, translateRefusal } from './refusals';
 import { hasMethod, isObject, type Session } from './session';
+
+/** On MySQL, a plain ROLLBACK closes a connection whose permission asks for that. */
+export const END_TRANSACTION = 'ROLLBACK AND NO CHAIN NO RELEASE';
 
 const RESPONSE_DEPTH = 5;
 
@@ -85,8 +88,13 @@ export async function mayAutocommit(session: Session): Promise<boolean> {
   return session.dialect === 'mysql' && (await selectText(session, '@@autocommit + 0').catch(() => '1')) !== '0';
 }
 
-export function hasMysqlTransaction(session: Session): Promise<boolean> {
-  return tryToRun(session, 'SAVEPOINT holdfast_probe', 'RELEASE SAVEPOINT holdfast_probe');
+async function hasMysqlTransaction(session: Session): Promise<boolean> {
+  try {
+    for (const verb of ['SAVEPOINT', 'RELEASE SAVEPOINT']) await run(session, `${verb} holdfast_probe`);
+    return true;
+  } catch (error) {
+    return refusesSavepoints(error);
+  }
 }
 
 /** Whether a connection has an open transaction. It asks the server, unless the client knows that it has none. */

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 /** One call of `begin`, which is the application's code, and so is not trusted. */
 import { hasCode, HoldfastError } from '../error';
+import { serveOverdue } from '../lock-in/look';
 import { noteTakeOver, watchTakeOvers, type Waiter } from '../metrics/take-overs';
 import { DEFAULT_WAIT } from '../sql/mark';
 import { transactionOf } from '../sql/recognise';
@@ -19,8 +20,8 @@ import {
   type Ending,
   type OuterScope,
 } from './commit';
-import { isCertain, noteDoubt } from './doubt';
-import { enclose, lendIfWanted, type Enclosing } from './enclosing';
+import { inDoubt, isCertain } from './doubt';
+import { enclose, type Enclosing } from './enclosing';
 import { noteEnded, SHORTEST_SILENCE } from './ended';
 import { MysqlScope } from './mysql';
 import { Overlap } from './overlap';
@@ -30,7 +31,7 @@ import { PostgresqlScope } from './postgresql';
 const EXAMPLE = 'write it like (fn) => db.transaction(fn)';
 const LEFT_OPEN = 'begin has left its transaction open, and the work is still part of it';
 const FAILED_LATER = 'the work has committed, but begin has failed after that; do not repeat the work';
-const NO_RECEIPT = 'has not returned the result of its function, so it is unknown how much of the work has committed';
+const NO_RECEIPT = `begin has not returned the result of its function; ${EXAMPLE}`;
 const STRAY_WRITES =
   'a conflict has rolled the transaction back while the work of another lockIn() was running, so writes of that work ' +
   'may have committed by themselves; check the data before you call again, and give all names to one lockIn()';
@@ -84,13 +85,13 @@ export class Attempt {
     this.#hasLostConnection = ending.status === 'rejected' && isClosedConnection(ending.reason);
     const [body] = await Promise.allSettled([this.#body]);
     const seen = this.#scope?.leave(ending.status === 'fulfilled' ? 'committed' : 'rolled back');
-    for (const step of this.#afterEnd) await within(DEFAULT_WAIT, step());
+    for (const step of this.#afterEnd) await step();
 
     if (this.#failure) throw this.#withNote(this.#failure.error);
     if (ending.status === 'rejected') throw this.#withNote(await this.#explainEnding(ending.reason, seen));
     if (!this.#body) throw misuse('has ended without calling its function');
-    if (body.status === 'rejected') throw noteDoubt(misuse(NO_RECEIPT, { cause: body.reason }));
-    if (ending.value !== this.#receipt) throw noteDoubt(misuse(NO_RECEIPT));
+    if (body.status === 'rejected') throw inDoubt(NO_RECEIPT, { cause: body.reason });
+    if (ending.value !== this.#receipt) throw inDoubt(NO_RECEIPT);
     await this.#checkCommit(this.#scope as OuterScope, this.#session as Session, seen);
     return body.value as Outcome;
   }
@@ -106,7 +107,9 @@ export class Attempt {
   /** A conflict may also come after the commit, from a hook. A retry would then commit the work twice. */
   async #explainEnding(cause: unknown, seen: Ending | undefined): Promise<unknown> {
     const error = translateEnding(cause);
-    if ((this.#isClosed || this.#pipeline?.hasSentCommit) && !isCertain(error)) noteDoubt(error);
+    if ((this.#isClosed || this.#pipeline?.hasSentCommit) && !isCertain(error)) {
+      return inDoubt(messageOf(cause), { cause });
+    }
     if (!hasCode(error, 'HF_RETRY') || !this.#isClosed) return error;
     const ask = () => askServer(this.#scope as OuterScope, this.#session as Session, this.#transactor.transact);
     const ending = seen ?? (await ask().catch(() => undefined));
@@ -146,7 +149,7 @@ export class Attempt {
   async #runBody(transaction: unknown): Promise<Outcome> {
     try {
       const session = this.#accept(transaction);
-      await lendIfWanted(session.origin ?? this.#transactor.transact, session);
+      await serveOverdue(session.origin ?? this.#transactor.transact, session);
       this.#scope = this.#newScope(session);
       this.#openedAt = Date.now();
       const stored = await this.#open(session, this.#scope);
@@ -238,6 +241,6 @@ function translateEnding(error: unknown): unknown {
   return reportsRollback(translated) ? rolledBack({ cause: error }) : translated;
 }
 
-function misuse(finding: string, options?: { cause: unknown }): HoldfastError {
-  return new HoldfastError('HF_ETRANSACTION', `begin ${finding}; ${EXAMPLE}`, options);
+function misuse(finding: string): HoldfastError {
+  return new HoldfastError('HF_ETRANSACTION', `begin ${finding}; ${EXAMPLE}`);
 }

@@ -10,8 +10,6 @@ export interface Transactor {
   transact: Transact;
   /** Holdfast itself begins and commits, on a driver's connection. */
   isOwn: boolean;
-  /** The driver's pool, if `begin` is one. */
-  pool?: object;
   /** The driver's connection, if `begin` is one. */
   connection?: Session;
 }
@@ -30,10 +28,7 @@ export async function transactorOf(begin: unknown): Promise<Transactor> {
       'begin must be a function such as (fn) => db.transaction(fn), or a pool or connection of pg, mysql2 or mariadb',
     );
   }
-  if (session.role === 'pool') {
-    const pool = begin as object;
-    return { transact: (body) => transactOnPool(pool, body), isOwn: true, pool };
-  }
+  if (session.role === 'pool') return { transact: (body) => transactOnPool(begin as object, body), isOwn: true };
   if (!isBusy(session)) await checkNoTransaction(session);
   return { transact: (body) => transactOnConnection(begin as object, body), isOwn: true, connection: session };
 }

@@ -13,7 +13,7 @@ import { codeOf, lacksRoutine, messageOf } from '../sql/refusals';
 import type { Scope } from '../sql/scope';
 import { isObject, type Session, type Transact } from '../sql/session';
 import { within } from '../timers';
-import { noteDoubt } from './doubt';
+import { inDoubt } from './doubt';
 
 /** The question queues for a connection behind all other callers, so it needs far more time than a statement. */
 const PATIENCE = 600_000;
@@ -28,15 +28,29 @@ export interface OuterScope extends Scope {
   abandon(hasWorkToUndo: boolean): Promise<void>;
   /** Follows the end of `begin`. It gives the true ending, or nothing if the server must be asked. */
   leave(reported: Ending): Ending | undefined;
-  /** Asks the server in another transaction. MySQL says `committed` only once. Only a final no is certain. */
-  ask(session: Session, isFinal: boolean): Promise<Ending>;
+  /** Asks the server in another transaction. MySQL says `committed` only once. */
+  ask(session: Session): Promise<Ending>;
 }
 
 /** Makes the library roll the question's transaction back, with all that `begin` has written in it. */
-export class Rollback extends Error {
+class Rollback extends Error {
   override readonly name = 'HoldfastRollback';
   override readonly message =
-    'this is no failure: Holdfast rolls back the transaction in which it has checked a commit or a holder';
+    'this is no failure: Holdfast rolls back the transaction in which it has checked a commit, a holder or its schema';
+}
+
+/** Calls `use` in a new transaction, and rolls that back. */
+export async function borrow(transact: Transact, use: (transaction: Session) => Promise<unknown>): Promise<void> {
+  let isUsed = false;
+  try {
+    await transact(async (transaction) => {
+      await use(sessionOf(transaction));
+      isUsed = true;
+      throw new Rollback();
+    });
+  } catch (error) {
+    if (!isUsed) throw error;
+  }
 }
 
 /** If the question fails, the error is one after which no retry follows. */
@@ -46,30 +60,27 @@ export async function askServer(scope: OuterScope, session: Session, begin: Tran
     if (!ending) throw new Error('no answer has come in time');
     return ending;
   } catch (cause) {
-    const message =
-      'it is unknown whether the work has committed, because the server could not be asked; with a key, call again, ' +
-      `and without one, check the data. The cause: ${messageOf(cause)}`;
-    throw noteDoubt(new HoldfastError('HF_ETRANSACTION', message, { cause }));
+    throw inDoubt(`the server could not be asked for the outcome: ${messageOf(cause)}`, { cause });
   }
 }
 
 /** The pool spares the application a call of `begin`. But only its yes counts: `begin` may choose another database. */
 async function askPoolOrBegin(scope: OuterScope, { transactAnew }: Session, begin: Transact): Promise<Ending> {
   try {
-    if (transactAnew && (await askThrough(scope, transactAnew, false)) === 'committed') return 'committed';
+    if (transactAnew && (await askThrough(scope, transactAnew)) === 'committed') return 'committed';
   } catch (error) {
     if (!lacksRoutine(error) && codeOf(error) !== NO_DATABASE) throw error;
   }
-  return askThrough(scope, begin, true);
+  return askThrough(scope, begin);
 }
 
 /** It tries again only if the question was not sent, as when a crowded pool has timed out. */
-async function askThrough(scope: OuterScope, transact: Transact, isFinal: boolean): Promise<Ending> {
+async function askThrough(scope: OuterScope, transact: Transact): Promise<Ending> {
   let answer: Promise<Ending> | undefined;
   let failure: unknown = new Error('begin has ended without calling its function');
   const askAndRollBack = async (transaction: unknown) => {
     const session = sessionOf(transaction);
-    answer ??= scope.ask(session, isFinal);
+    answer ??= scope.ask(session);
     await answer.catch(async (error) => {
       if (session.usesPostgresJs && withCauses(error).some(isClosedConnection)) await stayPending();
     });

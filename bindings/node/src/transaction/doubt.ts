@@ -1,20 +1,15 @@
 // SPDX-License-Identifier: MIT
-/** Remembers the errors whose commit is in doubt. They keep their classes and codes, and may be frozen. */
+/** A commit that may or may not have succeeded. */
 import { withCauses } from '../causes';
-import { HoldfastError } from '../error';
+import { hasCode, HoldfastError } from '../error';
 import { codeOf } from '../sql/refusals';
-import { isObject } from '../sql/session';
 
 /** Bad data, a constraint, a failed transaction, a missing object or right, and the errors that routines raise. */
 const REFUSALS = /^(22|23|25|42|LK|P0)\w{3}$/;
 
-/** A bundler may load several copies of this package. */
-const doubtful = ((globalThis as Record<symbol, WeakSet<object> | undefined>)[Symbol.for('holdfast.inDoubt')] ??=
-  new WeakSet());
-
-export function noteDoubt<Failure>(error: Failure): Failure {
-  if (isObject(error)) doubtful.add(error);
-  return error;
+export function inDoubt(reason: string, options?: { cause: unknown }): HoldfastError {
+  const advice = 'with a key, call again, and without one, check the data';
+  return new HoldfastError('HF_EINDOUBT', `the commit may or may not have succeeded; ${advice}: ${reason}`, options);
 }
 
 /** Any other error of a commit may come from a pooler or from a server that is going down, after its success. */
@@ -23,10 +18,9 @@ export function isCertain(error: unknown): boolean {
 }
 
 /**
- * Tells whether an error has ended a `transaction()` whose commit may or may not have succeeded, as when the connection
- * breaks. The error may be the driver's own, or wrap it. A call with a key is safe to repeat. Without a key, look at
- * the data first.
+ * Tells whether an error is `HF_EINDOUBT`, or has that error among its causes. A call with a key is safe to repeat.
+ * Without a key, look at the data first.
  */
 export function isInDoubt(error: unknown): boolean {
-  return withCauses(error).some((each) => doubtful.has(each));
+  return withCauses(error).some((each) => hasCode(each, 'HF_EINDOUBT'));
 }

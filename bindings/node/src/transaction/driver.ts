@@ -16,7 +16,7 @@ const SAVEPOINT = 'SAVEPOINT holdfast_commit';
 /** If it gets a pipeline, it must begin the transaction through that, and may commit through it. */
 type Body = (connection: object, pipeline?: Pipeline) => Promise<unknown>;
 
-export interface Pool {
+interface Pool {
   connect(): Promise<PoolConnection>;
   getConnection(done?: (error: unknown, connection: PoolConnection) => void): Promise<PoolConnection>;
 }
@@ -36,6 +36,13 @@ const busy = new WeakSet<object>();
 
 /** The connections whose autocommit is to be turned on again after their transaction. */
 const suspended = new WeakSet<object>();
+
+const lastSteps = new WeakMap<object, Map<string, () => Promise<unknown>>>();
+
+/** Runs one step for each key after the transaction, on its connection. It needs a `DriverTransaction`. None may fail. */
+export function beforeRelease({ identity }: Session, key: string, step: () => Promise<unknown>): void {
+  lastSteps.set(identity, (lastSteps.get(identity) ?? new Map()).set(key, step));
+}
 
 /** Keeps the statements after a deadlock on MySQL from committing by themselves. It needs a `DriverTransaction`. */
 export async function suspendAutocommit(session: Session): Promise<void> {
@@ -81,7 +88,7 @@ export async function transactOnPool(pool: object, body: Body): Promise<unknown>
 }
 
 /** The work gets a connection of the pool's own flavour. */
-export function checkOutOfMysql(pool: Pool): Promise<PoolConnection> {
+function checkOutOfMysql(pool: Pool): Promise<PoolConnection> {
   const takesCallback = hasMethod(pool, 'promise') || pool.getConnection.length > 0;
   if (!takesCallback) return pool.getConnection();
   return new Promise((resolve, reject) => {
@@ -121,6 +128,8 @@ class DriverTransaction {
       throw reason;
     } finally {
       if (suspended.delete(this.#session.identity)) await this.#resumeAutocommit();
+      for (const step of lastSteps.get(this.#session.identity)?.values() ?? []) if (!this.isBroken) await step();
+      lastSteps.delete(this.#session.identity);
       if (!this.isBroken) this.#connection.off('error', this.#onError); // a broken one may emit another error
     }
   }

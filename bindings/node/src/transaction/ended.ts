@@ -22,15 +22,20 @@ function isLostConnection(error: Record<string, unknown>, isOfWork: boolean): bo
   return SERVER_CODES.test(codeOf(error) ?? '') || LIBRARY_CODES.test(code) || WORDS.test(messageOf(error));
 }
 
+/** For the error of one of Holdfast's own statements. */
+export function isCut(error: unknown): boolean {
+  return withCauses(error).some((each) => isLostConnection(each, false));
+}
+
 /** Adds the note to the message of a lost connection, and to a wrapper's copy of it. Any of them may be frozen. */
 export function noteEnded(error: unknown, isOfWork: boolean): void {
   const errors = withCauses(error);
   const message = errors.find((each) => isLostConnection(each, isOfWork))?.message;
   if (typeof message !== 'string' || message.includes(NOTE)) return;
   const noted = `${message}; ${NOTE}`;
-  for (const loss of errors.filter((each) => each.message === message)) {
+  for (const loss of errors.filter((each) => String(each.message).endsWith(message))) {
     const stack = String(loss.stack).replace(message, () => noted);
     Reflect.set(loss, 'stack', stack);
-    Reflect.set(loss, 'message', noted);
+    Reflect.set(loss, 'message', `${loss.message}; ${NOTE}`);
   }
 }

@@ -6,10 +6,13 @@
 import { connectionOf } from '../sql/connection';
 import { codeOf } from '../sql/refusals';
 import { Scope, type Answer, type Terms } from '../sql/scope';
-import type { Session } from '../sql/session';
+import { hasLibraryEnded, type Session } from '../sql/session';
 import { tryToRun, unknownAnswer } from '../sql/statements';
 import type { Transactor } from './begin';
 import type { Ending, OuterScope } from './commit';
+
+/** The flags of holdfast_begin's last argument. */
+const [RAISES, CLOSES_AT_ROLLBACK] = [1, 2];
 
 export class MysqlScope extends Scope implements OuterScope {
   readonly #needsWitness: boolean;
@@ -23,29 +26,19 @@ export class MysqlScope extends Scope implements OuterScope {
 
   /** MySQL cannot refuse a commit, so the work is undone here, in case `begin` swallows the error and commits. */
   async abandon(hasWorkToUndo: boolean): Promise<void> {
-    if (hasWorkToUndo && !this.hasLibraryEnded) await this.undo();
+    // Without the chain, a statement that the work still sends would commit by itself.
+    if (hasWorkToUndo && !hasLibraryEnded(this.session)) await tryToRun(this.session, 'ROLLBACK AND CHAIN NO RELEASE');
     await this.#endPermission();
-  }
-
-  /** Without the chain, a statement that the work still sends would commit by itself. */
-  override undo(): Promise<boolean> {
-    return tryToRun(this.session, 'ROLLBACK AND CHAIN');
   }
 
   leave(reported: Ending): Ending | undefined {
     return this.#needsWitness ? undefined : reported;
   }
 
-  /** Only the second routine can tell a missing witness from a server that lags. */
-  async ask(session: Session, isFinal: boolean): Promise<Ending> {
-    const ending = await this.#findWitness('holdfast_confirm', session);
-    return ending === 'committed' || !isFinal ? ending : this.#findWitness('holdfast_recheck', session);
-  }
-
-  async #findWitness(routine: string, session: Session): Promise<Ending> {
+  async ask(session: Session): Promise<Ending> {
     try {
-      const answer = await this.call(`${routine}('${this.nonce}')`, 'committed', session);
-      if (answer !== 'committed') throw unknownAnswer(routine, answer);
+      const answer = await this.call(`holdfast_confirm('${this.nonce}')`, 'committed', session);
+      if (answer !== 'committed') throw unknownAnswer('holdfast_confirm', answer);
       return answer;
     } catch (error) {
       if (codeOf(error) === 'LK013') return 'rolled back';
@@ -53,16 +46,13 @@ export class MysqlScope extends Scope implements OuterScope {
     }
   }
 
-  /**
-   * Only holdfast_begin_v2 can take over from a lock's silent holder. A driver learns of a done key by an error, which
-   * saves a round trip. A library would log that error.
-   */
+  /** A driver learns of a done key by an error, which saves a round trip. A library would log that error. */
   protected override async sendOpen(literals: string): Promise<Answer> {
-    const routine = this.terms.stamps.length > 0 ? 'holdfast_begin_v2' : 'holdfast_begin';
     const raises = this.session.kind === 'driver';
+    const flags = (raises ? RAISES : 0) | (this.session.timesOut ? CLOSES_AT_ROLLBACK : 0);
     this.#connection = await connectionOf(this.session);
     try {
-      return await this.call(`${routine}(${literals}, ${raises})`, raises || !this.terms.mark ? 'run' : undefined);
+      return await this.call(`holdfast_begin(${literals}, ${flags})`, raises || !this.terms.mark ? 'run' : undefined);
     } catch (error) {
       if (codeOf(error) === 'LK006') return this.select('@holdfast_answer');
       throw error;
@@ -79,5 +69,7 @@ export class MysqlScope extends Scope implements OuterScope {
     const isSent = await tryToRun(this.session, sql);
     // The statement may queue behind a slow one of that other call, so it is not awaited.
     if (!isSent && this.#connection) void tryToRun(this.#connection, sql);
+    // With no permission left, this keeps the library's rollback from closing the connection.
+    if (isSent && this.session.timesOut) await tryToRun(this.session, "CALL holdfast_end_work('-', 0)");
   }
 }

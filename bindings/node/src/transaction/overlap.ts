@@ -50,7 +50,7 @@ export class Overlap {
     }
   }
 
-  /** Only the conflict of a work's own statement counts, because holdfast_enter refuses writes after its conflict. */
+  /** Only the conflict of a work's own statement counts, because holdfast_begin_work refuses writes after its conflict. */
   noteFailure(error: unknown): void {
     const conflict = translateConflict(error);
     if (conflict === error) return;
