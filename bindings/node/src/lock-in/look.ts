@@ -49,12 +49,16 @@ function failure(error: unknown): Finding {
 }
 
 class Request {
-  readonly since = monotonicNow();
+  readonly #since = monotonicNow();
   finding?: Promise<Finding>;
   /** It is set while the request is in the pool's queue. */
   queued?: Promise<void>;
 
   constructor(readonly terms: Terms) {}
+
+  get age(): number {
+    return monotonicNow() - this.#since;
+  }
 
   /** A library lends a connection only for a transaction, so the look ends that first. */
   serve(transaction: Session): Promise<Finding> {
@@ -78,8 +82,8 @@ class Request {
 export async function lookThrough(pool: object, transact: Transact, terms: Terms): Promise<Finding | undefined> {
   const queue = queues.get(pool) ?? new Map<string, Request>();
   queues.set(pool, queue);
-  for (const [key, { finding, queued, since }] of queue) {
-    if ((finding && !queued) || monotonicNow() - since > REQUEST_LIFE) queue.delete(key);
+  for (const [key, { finding, queued, age }] of queue) {
+    if ((finding && !queued) || age > REQUEST_LIFE) queue.delete(key);
   }
   const request = queue.get(terms.literal) ?? new Request(terms);
   queue.set(terms.literal, request);
@@ -93,7 +97,7 @@ export async function lookThrough(pool: object, transact: Transact, terms: Terms
  * serves the overdue requests. That precedes its work, so the error makes it begin again.
  */
 export async function serveOverdue(pool: object, transaction: Session): Promise<void> {
-  const isOverdue = ({ finding, since }: Request): boolean => !finding && monotonicNow() - since > POOL_PATIENCE;
+  const isOverdue = ({ finding, age }: Request): boolean => !finding && age > POOL_PATIENCE && age < REQUEST_LIFE;
   const overdue = [...(queues.get(pool)?.values() ?? [])].filter(isOverdue);
   if (overdue.length === 0) return;
   for (const request of overdue) await request.serve(transaction);

@@ -156,8 +156,7 @@ function describe(error: unknown): string {
   if (error instanceof ApplicationError) return 'failed';
   const isOwn = error instanceof holdfast.HoldfastError;
   const line = isOwn ? `${error.code} ${error.message}` : `other ${withCauses(error)}`;
-  const doubt = holdfast.isInDoubt(error) ? '; it may or may not have succeeded' : '';
-  return line.replace(/\s+/g, ' ') + doubt;
+  return line.replace(/\s+/g, ' ');
 }
 
 console.log('ready');

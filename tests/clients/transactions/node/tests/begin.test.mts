@@ -50,7 +50,8 @@ withLibraries((library, target) => {
   });
 
   test('a begin that does not await its function is no success', async () => {
-    await refused((await deposit((fn) => db.transaction(async (trx) => void fn(trx)))).call, 'HF_ETRANSACTION');
+    const { call } = await deposit((fn) => db.transaction(async (trx) => void fn(trx)));
+    await assert.rejects(call, { code: /^HF_E(TRANSACTION|INDOUBT)$/ });
   });
 
   test('the lock outlasts a work that begin has given up', async () => {
@@ -78,7 +79,7 @@ withLibraries((library, target) => {
 
   test('a begin that hides a rollback is no success', async () => {
     const { call, balance } = await deposit((fn) => db.transaction((trx) => fn(trx).then(() => trx.rollback())));
-    await refused(call, 'HF_ETRANSACTION', /has not returned/);
+    await refused(call, 'HF_EINDOUBT', /has not returned/);
     assert.equal(await balance(), 0);
   });
 

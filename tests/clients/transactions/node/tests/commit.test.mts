@@ -117,7 +117,7 @@ withLibraries((library, target) => {
 
   test('a question that cannot be asked leaves the outcome unknown, and repeats no work', async () => {
     const { call, balance } = await depositWithFailingQuestions(Infinity);
-    await refused(call, 'HF_ETRANSACTION', /unknown whether/);
+    await refused(call, 'HF_EINDOUBT', /could not be asked/);
     assert.equal(await balance(), 1);
   });
 

@@ -32,6 +32,15 @@ withLibraries((library, target) => {
     assert.equal(await balance(), 1);
   });
 
+  test('a cut connection during onceIn is no permanent error', async () => {
+    const end = target.isMysql ? 'KILL CONNECTION_ID()' : 'SELECT pg_terminate_backend(pg_backend_pid())';
+    let code: unknown;
+    await library.transact(async (tx) => {
+      code = await onceIn(tx, newName(), () => library.sql(tx, end)).catch((error) => error.code);
+    }).catch(() => {});
+    assert.equal(code, 'HF_EUNREACHABLE');
+  });
+
   test('many callers share a small pool, and give their connections back', async () => {
     const { id, deposit, balance } = await newAccount(target);
     const calls = Array.from({ length: 24 }, (_, i) => transaction(beginOf(library), async (tx) => {
@@ -86,17 +95,15 @@ withLibraries((library, target) => {
     assert.equal(await library.transact((tx) => onceIn(tx, key, never)), undefined);
   });
 
-  test('the marks of holdfast_try_once count as done, whatever their key', async () => {
-    const call = target.isMysql ? 'CALL' : 'SELECT';
+  test('the marks that 0.9.0 has stored count as done, whatever their key', async () => {
     const digest = createHash('sha256').update('body').digest('hex');
+    const keep = target.isMysql ? '600000' : "interval '10 minutes'";
     for (const suffix of ['plain', 'é東京😀', 'a\0b']) {
       const [key, bare] = [newName() + suffix, newName() + suffix];
-      await library.transact(async (tx) => {
-        for (const each of [key, bare]) {
-          await library.sql(tx, `${call} holdfast_try_once(${storedName(target, each)}, '${digest}', 600000, 0)`);
-        }
-        await library.sql(tx, `${call} holdfast_complete(${storedName(target, key)}, 'paid')`);
-      });
+      for (const [each, result] of [[key, "'paid'"], [bare, 'NULL']]) {
+        const row = `${storedName(target, each)}, '${digest}', ${result}, ${keep}, '9999-01-01'`;
+        await query(target, `INSERT INTO holdfast_done VALUES (${row})`);
+      }
       const repeat = (each: string) => library.transact((tx) => onceIn(tx, each, never, { request: 'body' }));
       assert.deepEqual([await repeat(key), await repeat(bare)], [Buffer.from('paid'), undefined]);
       assert.deepEqual(await transaction(beginOf(library), never, { key, request: 'body' }), Buffer.from('paid'));
@@ -104,7 +111,7 @@ withLibraries((library, target) => {
   });
 }, 'pg', 'mysql2', 'mysql2-callback', 'mariadb');
 
-/** An expression for the name that the clients up to 0.9.0 gave to holdfast_try_once. */
+/** An expression for the name under which the clients up to 0.9.0 have stored a mark. */
 function storedName({ isMysql }: Target, key: string): string {
   const hex = Buffer.from(key).toString('hex');
   if (isMysql) return `CONVERT(X'${hex}' USING utf8mb4)`;

@@ -140,6 +140,48 @@ withLibrariesAt(banks, (library, target) => {
 }, ...chosen);
 
 withLibrariesAt(mysqlBanks, (library, target) => {
+  test('a call that fails lets its sibling end before the rollback', async () => {
+    const { id, deposit, expect } = accountIn(library, target);
+    let hasWritten = false;
+    await assert.rejects(library.transact((tx) => Promise.all([
+      lockIn(tx, newName(), () => Promise.reject(new RangeError())),
+      lockIn(tx, id, () => sleep(200).then(() => deposit(tx)).then(() => (hasWritten = true))),
+    ])), RangeError);
+    assert.ok(hasWritten);
+    await expect(0);
+  });
+
+  test('a rollback during the work leaves no permission in the pool', async () => {
+    const { id, deposit, expect } = accountIn(library, target);
+    let [isWorking, isOver] = [false, false];
+    let call: Promise<unknown> | undefined;
+    await assert.rejects(library.transact((tx) => {
+      call = assert.rejects(lockIn(tx, id, () => ((isWorking = true), until(() => isOver).then(() => deposit(tx)))));
+      const fail = () => until(() => isWorking).then(() => Promise.reject(new RangeError()));
+      return lockIn(tx, newName(), fail);
+    }), RangeError);
+    await sleep(100); // the pool learns of the closed connection
+    await expect(0).finally(() => (isOver = true));
+    await call;
+    await expect(0);
+  });
+
+  test("overlapping calls share a lock's deadlock", async (t) => {
+    const [own, other] = times(2, () => accountIn(library, target));
+    const rival = await connection(t, target);
+    // The server rolls back the transaction that has written less.
+    const names = JSON.stringify([other.id, ...times(50, newName)]);
+    for (const sql of ['BEGIN', `CALL holdfast_lock('${names}', 0)`]) await rival.query(sql);
+    const codes = await library.transact(async (tx) => {
+      const codeOf = (call: Promise<unknown>) => call.then(() => 'success', (error) => error.code);
+      const first = lockIn(tx, own.id, () => rival.query(`CALL holdfast_lock('${own.id}', 60000)`));
+      return Promise.all([codeOf(first), codeOf(lockIn(tx, other.id, never, PATIENT))]);
+    });
+    assert.deepEqual(codes, ['HF_RETRY', 'HF_RETRY']);
+    await rival.query('ROLLBACK');
+    await own.expect(0);
+  });
+
   test('no permission outlasts failed work, or a lockIn whose end nobody sees', async () => {
     const { id, refuses } = accountIn(library, target);
     const fail = () => Promise.reject(new RangeError());
@@ -259,10 +301,10 @@ withLibrariesAt(banks, (library, target, name) => {
     return [runner.manager, () => runner.commitTransaction().then(() => runner.release())];
   }
 
-  test('the work of lockIn may commit through its library', async () => {
+  test('work that commits through its library is no success', async () => {
     const { id, deposit, expect } = accountIn(library, target);
     const [tx, commit] = await begin();
-    await lockIn(tx, id, () => deposit(tx).then(commit));
+    await refused(lockIn(tx, id, () => deposit(tx).then(commit)), 'HF_ETRANSACTION', /has ended during the work/);
     await expect(1);
   });
 }, 'knex', 'sequelize', 'typeorm');
@@ -277,7 +319,7 @@ withLibrariesAt(banks, (library, target) => {
   test('a rollback during the work of lockIn leaves no permission', async () => {
     const { id, expect } = accountIn(library, target);
     const trx = await (library.database as Knex).transaction();
-    await lockIn(trx, id, () => trx.rollback());
+    await refused(lockIn(trx, id, () => trx.rollback()), 'HF_ETRANSACTION');
     await refused(lockIn(trx, id, never), 'HF_ETRANSACTION');
     await expect(0);
   });
@@ -302,20 +344,26 @@ withLibrariesAt(banks, (library, target) => {
 }, 'mikroorm');
 
 withLibrariesAt(process.env.HF_QUICK ? [] : mysqlBanks, (library, target) => {
-  test("the next lockIn ends a permission that Prisma's timeout has left", async () => {
-    const { id, refuses } = accountIn(library, target);
-    const outlast = (tx: object) => until(() => library.read(tx, id).then(() => false, () => true));
-    const prisma = library.database as PrismaClient;
-    let call: Promise<unknown> | undefined;
-    await assert.rejects(prisma.$transaction((tx) => (call = lockIn(tx, id, () => outlast(tx))), { timeout: 1000 }));
-    await assert.rejects(call as Promise<unknown>, { code: 'P2028' });
-    await Promise.all(times(POOL_SIZE, () => library.transact((tx) => lockIn(tx, newName(), () => refuses(tx)))));
-  });
+  const prisma = library.database as PrismaClient;
+
+  for (const form of ['lockIn', 'transaction()']) {
+    test(`Prisma's timeout in the work of ${form} leaves no permission, and fails nobody else`, async () => {
+      const { id, refuses, expect } = accountIn(library, target);
+      const begin = <T,>(fn: (tx: object) => Promise<T>) => prisma.$transaction(fn, { timeout: 1000 });
+      let working = 0;
+      // The work goes on until the pool's next users, who have queued meanwhile, are done.
+      const others = until(() => working === POOL_SIZE).then(() => Promise.all(times(12, () => library.transact(refuses))));
+      const lock = (tx: object, i: number) => lockIn(tx, i === 0 ? id : newName(), () => (working++, others));
+      const call = (i: number) =>
+        form === 'lockIn' ? begin((tx) => lock(tx, i)) : transaction(begin, (tx) => lock(tx, i), { key: newName() });
+      await Promise.all([others, ...times(POOL_SIZE, (i) => assert.rejects(call(i), { code: 'P2028' }))]);
+      await expect(0);
+    });
+  }
 
   test("Prisma's timeout during the wait leaves no permission", async (t) => {
     const { id, expect } = accountIn(library, target);
     const commit = await hold(t, target, id);
-    const prisma = library.database as PrismaClient;
     const call = assert.rejects(prisma.$transaction((tx) => lockIn(tx, id, never, PATIENT), { timeout: 500 }));
     await sleep(1500);
     await commit();
@@ -325,7 +373,7 @@ withLibrariesAt(process.env.HF_QUICK ? [] : mysqlBanks, (library, target) => {
 }, 'prisma');
 
 for (const target of mysqlBanks) {
-  test(`take-over does not queue in a full pool at ${target.url}`, async (t) => {
+  test(`take-over comes behind a full pool at ${target.url}`, async (t) => {
     await query(target, routine(target, 'take_over(1)'));
     t.after(() => query(target, routine(target, 'take_over(0)')));
     const inOpen = process.env.HF_QUICK ? [] : ['typeorm', 'sequelize', 'mikroorm'];
@@ -341,7 +389,7 @@ for (const target of mysqlBanks) {
   });
 }
 
-/** A look that queued behind the crowd would come only after each caller had waited in vain. */
+/** The crowd keeps the pool full until its first call has passed. */
 async function passCrowd(t: TestContext, target: Target, library: Library, [label, form]: string[]): Promise<void> {
   t.after(() => library.close());
   const name = newName();
@@ -350,18 +398,18 @@ async function passCrowd(t: TestContext, target: Target, library: Library, [labe
   const lock = (tx: object) => lockIn(tx, name, { wait: 1000, takeOverThrough });
   const call = () =>
     form === 'transaction()' ? transaction(beginOf(library), lock, { key: newName() }) : library.transact(lock);
-  const outcomes = await Promise.allSettled(times(10 * POOL_SIZE, call));
-  const passed = outcomes.filter(({ status }) => status === 'fulfilled').length;
-  assert.ok(passed >= 2 * POOL_SIZE, `only ${passed} calls have passed with ${label}, ${form}`);
+  await Promise.all(times(3 * POOL_SIZE, () => repeating(call)(name))).catch((cause) => {
+    throw new Error(`a call has failed with ${label}, ${form}`, { cause });
+  });
   await assert.rejects(commit());
 }
 
-/** Connections without a listener for errors, each with a function that sends a statement. */
 /** A driver's `end()` either takes a callback or returns a promise. */
 interface Closable {
   end(done: (value: unknown) => void): Promise<void> | undefined;
 }
 
+/** Connections without a listener for errors, each with a function that sends a statement. */
 async function bareConnections(target: Target): Promise<[db: object, send: (sql: string) => Promise<unknown>][]> {
   if (!target.isMysql) {
     const client = new Client(target.url);
@@ -412,21 +460,29 @@ for (const target of banks) {
       await refused(lockIn(db, 'a', never), 'HF_ETRANSACTION');
     });
 
-    test('its work may close the connection, but only after ending the transaction', async () => {
-      for (const [lastStatement, expected] of [['COMMIT', 'fulfilled'], ['SELECT 1', 'rejected']]) {
-        const calls = (await bareConnections(target)).map(async ([db, send]) => {
+    test('work that ends its transaction or closes its connection is no success', async () => {
+      for (const last of ['COMMIT', 'ROLLBACK', 'ROLLBACK AND CHAIN', 'SELECT 1']) {
+        for (const [db, send] of await bareConnections(target)) {
           const close = () => new Promise((done) => void (db as Closable).end(done)?.then(done));
           await send('BEGIN');
-          await lockIn(db, newName(), () => send(lastStatement).then(close));
-        });
-        for (const { status } of await Promise.allSettled(calls)) assert.equal(status, expected);
+          if (last !== 'SELECT 1') await refused(lockIn(db, newName(), () => send(last)), 'HF_ETRANSACTION');
+          await send('BEGIN');
+          await assert.rejects(lockIn(db, newName(), () => send(last).then(close)));
+        }
       }
+    });
+
+    test('a proof without an answer is no success', { skip: Boolean(process.env.HF_QUICK) }, async (t) => {
+      const db = await connection(t, target);
+      await db.query('BEGIN');
+      const stall = () => void db.query(target.isMysql ? 'DO SLEEP(11)' : 'SELECT pg_sleep(11)').catch(() => {});
+      await refused(lockIn(db, newName(), stall), 'HF_EUNREACHABLE', /within 10 s/);
     });
 
     test('it says how to get a missing routine', async (t) => {
       const db = await connection(t, await emptyDatabase(target));
       await db.query('BEGIN');
-      await refused(lockIn(db, 'a', never), 'HF_ETRANSACTION', /holdfast_(lock|enter).*installGuards/);
+      await refused(lockIn(db, 'a', never), 'HF_ETRANSACTION', /holdfast_(lock|begin_work).*installGuards/);
     });
 
     test('it waits for plain SQL in any charset', async (t) => {
@@ -488,30 +544,17 @@ async function waitersAt(t: TestContext, target: Target): Promise<Waiter[]> {
   const [spare, full] = times(2, () => createPool({ uri: target.url, connectionLimit: 1 }));
   t.after(() => Promise.all([spare.end(), full.end()]));
   const waiters = [
-    inOpen(knex, { ...PATIENT, takeOverThrough: spare }),
-    inOwn((await open('mariadb')).begin, PATIENT.wait),
+    inOpen(knex, { wait: 3000, takeOverThrough: spare }),
+    repeating(inOwn((await open('mariadb')).begin, 1000)),
     repeating(inOwn(knex.begin, 1000)),
-    inOwn(full, PATIENT.wait),
+    repeating(inOwn(full, 1000)),
   ];
   if (process.env.HF_QUICK) return waiters;
-  for (const name of ['typeorm', 'sequelize', 'mikroorm']) waiters.push(inOpen(await open(name), PATIENT));
+  for (const name of ['typeorm', 'sequelize', 'mikroorm']) {
+    waiters.push(repeating(inOpen(await open(name), { wait: 1000 })));
+  }
   for (const name of ['prisma', 'kysely', 'drizzle', 'send']) {
     waiters.push(repeating(inOwn((await open(name)).begin, 1000)));
   }
   return waiters;
-}
-
-for (const target of targets.filter(({ isMysql }) => !isMysql)) {
-  test('lockIn() returns although its work has left a statement running', { timeout: 60_000 }, async (t) => {
-    const [own, other] = [new Client(target.url), new Client(target.url)];
-    t.after(() => Promise.all([own.end(), other.end()]));
-    await Promise.all([own.connect(), other.connect()]);
-    const block = `SELECT pg_advisory_lock(hashtext('${newName()}'))`;
-    await other.query(block);
-    await own.query('BEGIN');
-    const { running } = await lockIn(own, newName(), () => ({ running: own.query(block) }));
-    await other.query('SELECT pg_advisory_unlock_all()');
-    await running;
-    assert.equal((await own.query('COMMIT')).command, 'COMMIT');
-  });
 }

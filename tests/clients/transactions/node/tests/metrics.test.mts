@@ -3,9 +3,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
-  installGuards, isInDoubt, lockIn, metrics, onceIn, transaction, type Begin, type Store, type TransactionContext,
+  hasCode, installGuards, isInDoubt, lockIn, metrics, onceIn, transaction,
+  type Begin, type Store, type TransactionContext,
 } from 'holdfast-locks';
-import { createPool } from 'mysql2/promise';
+import { createPool, type Pool as MysqlPool } from 'mysql2/promise';
 import { Pool } from 'pg';
 import { beginOf, never, newName, query, refused, store, targets, until, withLibraries } from './bank.mjs';
 
@@ -89,8 +90,10 @@ withLibraries((library) => {
   });
 
   test('a commit in doubt is unknown', async () => {
-    const failsLate: Begin<object> = (fn) => beginOf(library)(fn).then(() => Promise.reject(new Error('no reply')));
-    const call = () => assert.rejects(store.transaction(newName(), failsLate, () => {}), isInDoubt);
+    const cause = new Error('no reply');
+    const failsLate: Begin<object> = (fn) => beginOf(library)(fn).then(() => Promise.reject(cause));
+    const isOwn = (error: Error) => isInDoubt(error) && hasCode(error, 'HF_EINDOUBT') && error.cause === cause;
+    const call = () => assert.rejects(store.transaction(newName(), failsLate, () => {}), isOwn);
     assert.deepEqual(await countedBy(store, call), { unknown: 1 });
   });
 }, 'knex');
@@ -118,11 +121,12 @@ for (const target of targets) {
       await hold(() => (isTaken = true));
       await silent;
     }
+    const options = target.isMysql ? { wait: 3000, takeOverThrough: pool as MysqlPool } : {};
     await Promise.all([
       takeOver((work) => store.transaction('of the store', pool, work, { lease: 500 })),
-      takeOver((work) => store.transaction(newName(), pool, (tx) => lockIn(tx, 'of the database', work))),
+      takeOver((work) => store.transaction(newName(), pool, (tx) => lockIn(tx, 'of the database', work, options))),
     ]);
-    await until(() => warnings.length >= 2); // on MySQL, another connection gets the report
+    await until(() => warnings.length >= 2);
     assert.equal(await count(), before + 2);
     const names = warnings.map((line) => /^take-over has ended .*\["(.*)"]/.exec(line)?.[1] ?? line);
     assert.deepEqual(names.sort(), ['of the database', 'of the store']);

@@ -7,6 +7,7 @@ import { installGuards, lockIn, onceIn, transaction, type Begin } from 'holdfast
 import knex, { type Knex } from 'knex';
 import { createConnection } from 'mysql2/promise';
 import { DataSource } from 'typeorm';
+import { connect, librariesFor, targetOf } from '../library.mjs';
 import { never, newName, query, refused, store, targets } from './bank.mjs';
 
 function withOneConnection(t: TestContext, url: string): Knex {
@@ -52,12 +53,10 @@ for (const target of targets.filter(({ isMysql }) => isMysql)) {
         await call().finally(() => connection.rollback());
       };
       const calls = {
-        begin: (work: () => unknown) => transaction((fn) => db.transaction(fn), work, { key: newName() }),
-        begin_v2: (work: () => unknown) => guarded(db, work),
-        enter: (work: () => unknown) => db.transaction((trx) => lockIn(trx, 'a', work)),
+        begin: (work: () => unknown) => guarded(db, work),
+        begin_work: (work: () => unknown) => db.transaction((trx) => lockIn(trx, 'a', work)),
         open: (work: () => unknown) => inOpen(() => onceIn(connection, 'a', work)),
-        open_v2: () => store.withLock(newName(), (grant) => db.transaction((trx) => grant.guard(trx))),
-        join_v2: () => store.withLock(newName(), (grant) => inOpen(() => grant.guard(connection))),
+        join: () => store.withLock(newName(), (grant) => inOpen(() => grant.guard(connection))),
       };
       for (const [routine, call] of Object.entries(calls)) {
         await db.raw(`DROP PROCEDURE holdfast_${routine}`);
@@ -68,14 +67,34 @@ for (const target of targets.filter(({ isMysql }) => isMysql)) {
       }
     });
 
-    test("lockIn tells a missing holdfast_leave from the work's USE of another database", async (t) => {
-      const { name, db } = await newDatabase(t);
-      await db.transaction((trx) => lockIn(trx, 'a', () => trx.raw('USE information_schema')));
-      assert.equal(await isPermitted(db), false);
-      await db.raw(`USE ${name}`);
-      await db.raw('DROP PROCEDURE holdfast_leave');
-      await refused(db.transaction((trx) => lockIn(trx, 'a', () => {})), 'HF_ETRANSACTION', /holdfast_leave .*owner/);
-      assert.equal(await isPermitted(db), false);
+    test('work that stays in another database fails, and leaves no permission', async (t) => {
+      const { url } = await newDatabase(t);
+      const connection = await createConnection(url);
+      t.after(() => connection.end());
+      await connection.beginTransaction();
+      const call = lockIn(connection, 'a', () => connection.query('USE information_schema'));
+      await refused(call, 'HF_ETRANSACTION', /switch back/);
+      assert.deepEqual((await connection.query('SELECT @holdfast_passed AS passed'))[0], [{ passed: null }]);
+    });
+
+    test('each call works after a read of an Aria table', async (t) => {
+      if (!/MariaDB/.test(String(await query(target, 'SELECT VERSION()')))) return t.skip('only MariaDB has Aria');
+      const { url, db } = await newDatabase(t);
+      await db.raw('CREATE TABLE setting (id INT) ENGINE = Aria SELECT 1 AS id');
+      await db.raw('CREATE TABLE booking (id INT)');
+      const afterRead = (call: (trx: Knex.Transaction) => Promise<unknown>) =>
+        db.transaction((trx) => trx('setting').then(() => call(trx)));
+      const book = (trx: Knex) => trx('booking').insert({ id: 1 }).then(() => {});
+      await afterRead((trx) => lockIn(trx, 'a', () => book(trx)));
+      await store.withLock(newName(), (grant) => afterRead((trx) => grant.guard(trx)));
+      await afterRead((trx) => refused(onceIn(trx, 'key', () => book(trx).then(never)), 'HF_ETRANSACTION'));
+      await afterRead((trx) => onceIn(trx, 'key', () => book(trx)));
+      assert.equal((await db('booking')).length, 2);
+
+      const connection = await createConnection(url);
+      t.after(() => connection.end());
+      for (const sql of ['BEGIN', 'SELECT * FROM setting']) await connection.query(sql);
+      await refused(transaction(connection, never, { key: newName() }), 'HF_ETRANSACTION', /open transaction/);
     });
 
     test("a guard in an ORM's transaction names the step that ends a silent holder", async (t) => {
@@ -100,7 +119,7 @@ for (const target of targets.filter(({ isMysql }) => isMysql)) {
     test('a denied routine says what to grant', async (t) => {
       const { name, url, db } = await newDatabase(t);
       await db.raw(`CREATE USER ${name}@'127.0.0.1'`);
-      for (const routine of ['try_once', 'complete', 'lock']) {
+      for (const routine of ['close', 'end', 'lock']) {
         await db.raw(`GRANT EXECUTE ON PROCEDURE holdfast_${routine} TO ${name}@'127.0.0.1'`);
       }
       const connection = await createConnection(Object.assign(new URL(url), { username: name }).href);
@@ -117,8 +136,19 @@ for (const target of targets.filter(({ isMysql }) => isMysql)) {
       await db.raw(`GRANT SELECT, EXECUTE ON ${name}.* TO ${name}@'127.0.0.1'`);
       const asUser = withOneConnection(t, Object.assign(new URL(url), { username: name }).href);
       await installGuards(asUser);
-      await db.raw('DROP PROCEDURE holdfast_enter');
+      await db.raw('DROP PROCEDURE holdfast_begin_work');
       await refused(installGuards(asUser), 'HF_ETRANSACTION', /owner must install.*on the primary/);
+    });
+
+    test('the installer replaces an outdated procedure through each library', async (t) => {
+      const { url, db } = await newDatabase(t);
+      for (const name of process.env.HF_QUICK ? ['mysql2', 'knex'] : librariesFor(target)) {
+        await db.raw('DROP PROCEDURE holdfast_lock');
+        await db.raw('CREATE PROCEDURE holdfast_lock() DO 0');
+        const library = await connect(name, targetOf(url));
+        await installGuards(library.database).finally(() => library.close());
+        await db.transaction((trx) => trx.raw("CALL holdfast_lock('a', 0)"));
+      }
     });
 
     test('onceIn reads a result of more than half a packet', async (t) => {
