@@ -17,9 +17,9 @@
 #define SILENCE_MAX_MS 86400000
 
 static const char cost_of_replacing[] =
-    "-- This script also replaces the procedures that a release has repaired. Run it as their DEFINER.\n"
+    "-- This script also replaces the procedures that a release has changed. Run it as their DEFINER.\n"
     "-- On MariaDB, no call fails, and all rights stay.\n"
-    "-- WARNING: MySQL must drop each procedure first. Calls in that moment fail before their work begins, and\n"
+    "-- WARNING: MySQL must drop each procedure first. Calls in that moment fail, and must be rolled back, and\n"
     "-- rights that were granted on the procedure itself are lost. Grant them again afterwards.\n"
     "-- If the script fails or is interrupted, run it again at once, because a procedure may be missing.\n";
 
@@ -119,65 +119,49 @@ static void print_step(const char *name, struct script *script)
 static const char *next_replaced(const struct request *request, size_t *index, char name[65])
 {
     for (const char *statement; request->replace && (statement = hf_guard_schema("mysql", (*index)++)) != NULL;)
-        if (creates_one_of(statement, hf_guard_statement("mysql", "repaired")) &&
+        if (strstr(statement, "COMMENT 'revision ") != NULL &&
             !creates_one_of(statement, request->except))
             return find_created(statement, name);
     return NULL;
 }
 
-static void print_replacer_check(const struct request *request, struct script *script)
+static void print_replacement(const char *name, const char *definition, struct script *script)
 {
-    const char *separator = "";
-    char        name[65];
+    const char *step;
 
-    fputs("SET @holdfast_replaced = '", stdout);
-    for (size_t i = 0; next_replaced(request, &i, name) != NULL; separator = ",")
-        printf("%s%s", separator, name);
-    print_statement("'", script);
-    print_step("check_replacer", script);
-}
+    for (size_t i = 0; (step = hf_guard_replacement(i)) != NULL; i++) {
+        const char *word = strstr(step, "NAME") != NULL ? "NAME" : "DEFINITION", *at = strstr(step, word);
 
-/* MariaDB skips the comment with a version, and MySQL those with M!. An empty statement would be an error. */
-static void print_replacements(const struct request *request, struct script *script)
-{
-    const char *procedure;
-    char        name[65];
-
-    for (size_t i = 0; (procedure = next_replaced(request, &i, name)) != NULL;) {
-        print_step("await_guards", script);
-        print_step("await_marks", script);
-        print_step("limit_wait", script);
-        printf("/*!80000 DROP PROCEDURE IF EXISTS %s */ ", name);
-        print_statement("/*M! DO 0 */", script);
-        print_step("extend_wait", script);
-        fputs("CREATE /*M! OR REPLACE */ PROCEDURE ", stdout);
-        print_statement(procedure, script);
-        print_step("restore_wait", script);
+        if (at != NULL)
+            printf("%.*s%s", (int)(at - step), step, word[0] == 'N' ? name : definition);
+        print_statement(at != NULL ? at + strlen(word) : step, script);
     }
 }
 
 /*
- * The schema begins with the procedure that waits. A script that leaves out what exists has no need to wait.
- * Replacing comes last. By then the account has proved that it may create procedures, those that a new body calls
+ * The schema begins with the procedure that waits, and ends with a check. A script that leaves out what exists has no need
+ * to wait. Replacing comes late. By then the account has proved that it may create procedures, those that a new body calls
  * exist, and so does one that an interrupted script has dropped.
  */
 static void print_mysql_guards(const struct request *request, struct script *script)
 {
-    const char *statement;
+    const char *definition;
+    char        name[65];
+    size_t      last;
 
     print_step("check_version", script);
-    if (request->replace)
-        print_replacer_check(request, script);
     print_unless_excepted(hf_guard_schema("mysql", 0), request->except, script);
     if (request->except == NULL || request->replace) {
         print_step("await_guards", script);
         print_step("await_marks", script);
     }
     print_step("limit_wait", script);
-    for (size_t i = 1; (statement = hf_guard_schema("mysql", i)) != NULL; i++)
-        print_unless_excepted(statement, request->except, script);
+    for (last = 1; hf_guard_schema("mysql", last + 1) != NULL; last++)
+        print_unless_excepted(hf_guard_schema("mysql", last), request->except, script);
     print_step("restore_wait", script);
-    print_replacements(request, script);
+    for (size_t i = 0; (definition = next_replaced(request, &i, name)) != NULL;)
+        print_replacement(name, definition, script);
+    print_statement(hf_guard_schema("mysql", last), script);
 }
 
 static void print_take_over(int seconds, const char *dialect, struct script *script)
@@ -207,6 +191,17 @@ static void print_drops(const char *type, const char *dialect, struct script *sc
     }
 }
 
+static void print_drops_of_earlier_releases(struct script *script)
+{
+    const char *names = hf_guard_statement("mysql", "earlier_names");
+    char        name[65];
+
+    for (int used; sscanf(names, "%64s%n", name, &used) == 1; names += used) {
+        fputs("DROP PROCEDURE IF EXISTS holdfast_", stdout);
+        print_statement(name, script);
+    }
+}
+
 static int print_uninstall(const struct request *request, const char *dialect)
 {
     struct script script = script_for(request, dialect);
@@ -223,6 +218,7 @@ static int print_uninstall(const struct request *request, const char *dialect)
         print_statement("CALL holdfast_uninstall()", &script);
         print_statement("DROP PROCEDURE holdfast_uninstall", &script);
         print_drops("PROCEDURE", dialect, &script);
+        print_drops_of_earlier_releases(&script);
         print_statement(hf_guard_statement(dialect, "restore_wait"), &script);
     } else {
         print_drops("TABLE", dialect, &script);

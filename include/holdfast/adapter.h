@@ -48,7 +48,7 @@ typedef struct hf_db_adapter {
     void (*execute_both)(void *connection, const char *first, const char *second, hf_reply *reply);
 
     /* Whether execute() can run now without discarding a result that the program has yet to read. On PostgreSQL,
-     * hf_lock_in() checks only then that its work has not failed the transaction. NULL: it never checks. */
+     * hf_lock_in() fails otherwise, because it cannot prove its lock after the work. NULL: it always can. */
     bool (*is_ready)(void *connection);
 } hf_db_adapter;
 

@@ -28,30 +28,36 @@ extern "C" {
  * last, or if `dialect` is not "postgresql", "mysql" or "sqlite". The string is static. The SQL may be applied again.
  *
  * On MySQL, a statement with "IF NOT EXISTS name" waits for open transactions even if the name exists. So leave it out
- * if the answer to hf_guard_statement("mysql", "existing"), a query for one text, contains "<name>".
+ * if the answer to hf_guard_statement("mysql", "existing"), a query for one text, contains "<name>". If the answer
+ * contains "(name)", that procedure is outdated, and the statements of hf_guard_replacement() take this one's place.
  */
 HF_API const char *hf_guard_schema(const char *dialect, size_t index);
+
+/*
+ * Returns statement number `index`, from 0, of those that replace a procedure of MySQL, or NULL after the last. Put the
+ * procedure's name in place of "NAME", and its text from that name on in place of "DEFINITION". Send them on one
+ * connection. If one fails, send the last one too, which restores the session. The string is static.
+ */
+HF_API const char *hf_guard_replacement(size_t index);
 
 /*
  * Returns a statement to run on your own connection, or NULL if there is no such statement. The string is static.
  *
  *  name        parameters
  *  "guard"     stamp                   the first statement of a transaction
- *  "once"      key, request, keep_ms   writes a mark that commits with the work; fails if the work is done
- *  "complete"  key, result             optional: adds a result to that mark, and restarts keep_ms
+ *  "join"      stamp, wait_ms          the same in a transaction that is already open; reads before it are not protected
  *  "result"    key                     a query: one row (request, result) if the work is done
  *  "mark"      key                     the same, but also for unfinished work, whose request begins "#holdfast-open-"
  *
- * Two more wait at most wait_ms, and suit a transaction that is already open. On MySQL and SQLite their refusals leave
- * it open; on PostgreSQL, set a savepoint first. SQLite takes no wait_ms, and fails where the others answer "done" or
- * "mismatch".
+ * On MySQL and SQLite, a refusal of "join" leaves the transaction open; on PostgreSQL, set a savepoint first. SQLite takes
+ * no wait_ms, and marks work with these:
  *
- *  "join"      stamp, wait_ms                   like "guard"; reads before it are not protected
- *  "try_once"  key, request, keep_ms, wait_ms   like "once"; gives a row (state, result): "run", "done" or "mismatch"
+ *  "once"      key, request, keep_ms   writes a mark that commits with the work; fails if the work is done
+ *  "try_once"  key, request, keep_ms   like "once", but its refusal leaves the transaction open
+ *  "complete"  key, result             optional: adds a result to that mark, and restarts keep_ms
  *
- * On PostgreSQL and MySQL, two more enclose the work, and also notice a commit or a rollback inside it. Their arguments
- * and answers are ASCII, and docs/internals/sql.md describes them. On those databases they supersede
- * "once", "try_once" and "complete", which keep working.
+ * On PostgreSQL and MySQL, two statements enclose the work, and also notice a commit or a rollback inside it. Their
+ * arguments and answers are ASCII, and docs/internals/sql.md describes them.
  *
  *  "open"      nonce, stamps, key, request, keep_ms, wait_ms   guards, marks, or both; says whether the work is to run
  *  "close"     nonce, key, result                              just before the commit
@@ -65,24 +71,16 @@ HF_API const char *hf_guard_schema(const char *dialect, size_t index);
  *  "end"       nonce, result, leaves_witness    like "close"
  *  "clear"                                      instead of "end", before a rollback
  *  "confirm"   nonce                            fails unless the transaction that left this witness has committed
- *  "recheck"   nonce                            after LK013 of "confirm", since that may have asked a server that lags
- *
- * On MySQL, take-over (docs/operation/take-over.md) needs these:
- *
- *  "begin_v2"    those of "begin"               like "begin", with at least one stamp; after LK008, begin again
- *  "join_v2"     stamp, wait_ms, yields         like "join", but a later holder can end this transaction
- *  "end_silent"  stamps                         outside a transaction: ends those of earlier holders that are silent
- *  "ended"                                      a query for what "end_silent" has ended, or NULL
  *
  * A transaction lock (docs/guide/transaction-lock.md) needs no store. On SQLite, "lock" takes a digest and stamps.
  *
- *  "lock"                names, wait_ms         locks one name, or a list, until the transaction ends
- *  "passed"                                     MySQL: before "lock", a query for the parameter of "restore"
- *  "restore"             length                 MySQL: takes back the permission to write to protected tables
- *  "enter"               tag, digests, stamps,  MySQL: "lock" for a client that sees the end of its work
- *                        wait_ms
- *  "leave"               tags, proves           MySQL: ends "enter"; see docs/internals/transaction-locks.md
- *  "end_silent_holders"  names                  MySQL: like "end_silent", for the holders of transaction locks
+ *  "lock"                    names, wait_ms   locks one name, or a list, until the transaction ends
+ *  "begin_work", "end_work"                   a lock with a proof; see docs/internals/transaction-locks.md
+ *
+ * On MySQL, take-over (docs/operation/take-over.md) needs these:
+ *
+ *  "end_silent"  stamps or digests   outside a transaction: ends the transactions of holders that are silent
+ *  "ended"                           a query for what "end_silent" has ended, or NULL
  *
  * The dialect "redis" has only "guard", a script: EVAL script 1 KEY STAMP COMMAND ARGUMENT...
  *
@@ -94,7 +92,7 @@ HF_API const char *hf_guard_schema(const char *dialect, size_t index);
  *  LK010  not the transaction that was opened          LK011  a commit before "close"
  *  LK012  a write to a protected table lacks its lock  LK013  not committed
  *  LK014  the schema would replace or hide marks       LK015  the procedures' definer is missing
- *  LK016  the work seems to have ended its transaction
+ *  LK017  a procedure is outdated
  *
  * SQLite cannot raise LK004. Check that sqlite3_get_autocommit() returns 0.
  */

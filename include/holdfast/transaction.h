@@ -198,8 +198,7 @@ typedef struct hf_lock_in_options {
  * Inside a work, pass hf_tx_db(tx) or the work's connection. If the call fails, so does that work. That takes one
  * round trip. In your own transaction, a call with options->work takes two on MySQL, and four on PostgreSQL.
  *
- * A protected table on MySQL accepts writes only while options->work runs. Without that option, it accepts them until
- * the work that has made this call returns, and outside a work not at all.
+ * A protected table on MySQL accepts writes only while options->work runs.
  *
  * On MySQL, take-over comes when the wait has timed out. A call with options->spare then ends the silent holder, waits
  * once more, and so passes. Inside hf_transact(), the holder is ended after the rollback: that call returns HF_BUSY,

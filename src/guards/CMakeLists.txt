@@ -15,7 +15,7 @@ endfunction()
 # Guards need no store and no client library, so every build has all of them. Only Windows lacks that for files.
 hf_embed_texts(guard postgresql/schema.sql postgresql/statements.sql mysql/schema.sql mysql/statements.sql
                mysql/existing.sql mysql/script.sql sqlite/schema.sql sqlite/statements.sql redis/guard.lua
-               postgresql/uninstall.sql mysql/uninstall.sql mysql/too_old.sql)
+               postgresql/uninstall.sql mysql/uninstall.sql mysql/too_old.sql mysql/replace.sql)
 target_sources(holdfast_objects PRIVATE rule.c texts.c triggers.c)
 if(WIN32)
   target_sources(holdfast_objects PRIVATE file_none.c)

@@ -33,7 +33,12 @@ const char *hf_guard_schema(const char *dialect, size_t index)
     return find(dialect, "schema", index);
 }
 
+const char *hf_guard_replacement(size_t index)
+{
+    return find("mysql", "replace", index);
+}
+
 const char *hf_guard_statement(const char *dialect, const char *name)
 {
-    return name == NULL || strcmp(name, "schema") == 0 ? NULL : find(dialect, name, 0);
+    return name == NULL || strcmp(name, "schema") == 0 || strcmp(name, "replace") == 0 ? NULL : find(dialect, name, 0);
 }

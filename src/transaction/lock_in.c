@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: MIT */
 /* hf_lock_in(): its arguments, its work, and the time for which it permits writes. */
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/error.h"
@@ -81,51 +80,40 @@ static int lock_and_count(lock_plan *plan)
     return status;
 }
 
-static hf__session *outermost_session(lock_plan *plan)
+/* On PostgreSQL, an outer call has its own proof. On MySQL, the tag also stands for the permission to write. */
+static int choose_tag(lock_plan *plan)
 {
-    return plan->outer != NULL ? hf__tx_session(plan->outer) : &plan->session;
+    hf_id id;
+
+    if (plan->options.work == NULL || (plan->dialect == &hf__scope_postgresql && plan->outer != NULL))
+        return HF_OK;
+    if (!hf__id_random(&id))
+        return hf__fail(&plan->session.err, HF_EEXHAUSTED, "the system has no random bytes");
+    hf__id_hex(&id, plan->call.tag);
+    return HF_OK;
 }
 
-static int lock_and_work(lock_plan *plan)
+static int run_work(lock_plan *plan)
 {
-    int status = lock_and_count(plan);
-
-    if (status != HF_OK)
-        return status;
-    if (plan->dialect != &hf__scope_sqlite)
-        hf__session_expose(outermost_session(plan));
-    if (plan->options.work == NULL)
-        return HF_OK;
     if (plan->outer != NULL)
         return hf__tx_work_run_inside(plan->outer, plan->options.work, plan->options.arg, &plan->session.err);
     return hf__tx_work_run(&plan->session, NULL, plan->options.work, plan->options.arg);
 }
 
-/* The permission ends with the call's work. Without one it ends with the outer work, or else is not given. */
-static int run_on_mysql(lock_plan *plan)
-{
-    hf__permission **list = &outermost_session(plan)->permissions, *kept = *list, *for_transact = NULL;
-
-    if (plan->options.work != NULL) {
-        plan->call.permissions = list;
-        return hf__lock_leave_on_mysql(&plan->session, list, kept, lock_and_work(plan));
-    }
-    if (plan->outer != NULL)
-        plan->call.permissions = kept != NULL ? list : &for_transact;
-    int status = lock_and_work(plan);
-    free(for_transact); /* the commit or rollback of hf_transact() takes all permissions back */
-    return status;
-}
-
-/* An outer call has its own proof. */
 static int run(lock_plan *plan)
 {
+    int status = choose_tag(plan);
+
+    if (status != HF_OK || (status = lock_and_count(plan)) != HF_OK)
+        return status;
+    if (plan->dialect != &hf__scope_sqlite)
+        hf__session_expose(plan->outer != NULL ? hf__tx_session(plan->outer) : &plan->session);
+    if (plan->options.work == NULL)
+        return HF_OK;
+    status = run_work(plan);
     if (plan->dialect == &hf__scope_mysql)
-        return run_on_mysql(plan);
-    int status = lock_and_work(plan);
-    if (status == HF_OK && plan->dialect == &hf__scope_postgresql && plan->options.work != NULL && plan->outer == NULL)
-        return hf__lock_prove_on_postgresql(&plan->session);
-    return status;
+        return hf__lock_end_on_mysql(&plan->call, status);
+    return plan->dialect == &hf__scope_postgresql ? hf__lock_end_on_postgresql(&plan->call, status) : status;
 }
 
 int hf_lock_in(hf_db db, const char *const names[], size_t count, int64_t wait_ms, const hf_lock_in_options *options,

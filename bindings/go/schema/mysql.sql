@@ -3,7 +3,7 @@
 -- LEFT(X'00', 0) is an empty text. MariaDB has a mode in which the plain literal is NULL, and Debezium rejects the hexadecimal one.
 --
 -- MySQL locks a procedure before it sees that it exists, and has no other way to create one on a condition. That lock
--- waits for the transactions that have called the procedure, and blocks new calls. So installers leave out what exists.
+-- waits for the transactions that have called the procedure, and blocks new calls. So installers leave out what is current.
 -- Programs may run during an upgrade, so each procedure comes after those that it calls.
 
 -- A script can neither leave a statement out nor repeat it. So it first calls this procedure, which must stay the first
@@ -63,20 +63,28 @@ BEGIN
     END WHILE;
 END
 ----
--- The tables, and the check that they were not lost.
+-- The tables, and the checks of an installation.
 
 -- Fails if the tables were dropped, unless the table holdfast_afresh allows new ones. Once they exist, it drops that table.
-CREATE PROCEDURE IF NOT EXISTS holdfast_check_marks()
+-- The last call gets the list of existing.sql. It also fails for an outdated procedure, and for a missing definer: a dump
+-- names the account that has created the procedures, which another server may lack.
+CREATE PROCEDURE IF NOT EXISTS holdfast_check_schema(existing TEXT CHARACTER SET ascii)
 SQL SECURITY INVOKER
 BEGIN
-    DECLARE `X''` INT;
     DECLARE was_installed, is_afresh, has_tables BOOLEAN;
+    DECLARE message VARCHAR(128) CHARACTER SET utf8mb4;
     DECLARE EXIT HANDLER FOR 1146 SIGNAL SQLSTATE '45000' SET MYSQL_ERRNO = 31014, MESSAGE_TEXT =
         'holdfast LK014: one of its tables was dropped; restore it, or start afresh: CREATE TABLE holdfast_afresh (id int PRIMARY KEY)';
+    DECLARE CONTINUE HANDLER FOR 31003, 1370 BEGIN END; -- the trial has run, or is not granted
+    DECLARE EXIT HANDLER FOR 1045, 1449 BEGIN
+        SELECT LEFT(CONCAT('holdfast LK015: the DEFINER is missing; CREATE USER, and GRANT it rights on this database: ', r.definer), 128)
+        INTO message FROM information_schema.routines r WHERE routine_schema = DATABASE() AND routine_name = 'holdfast_refuse';
+        SIGNAL SQLSTATE '45000' SET MYSQL_ERRNO = 31015, MESSAGE_TEXT = message;
+    END;
 
     -- In this order, another installer's steps between the queries do no harm.
     SELECT COUNT(*) > 0 INTO was_installed FROM information_schema.routines
-    WHERE routine_schema = DATABASE() AND routine_name = 'holdfast_once';
+    WHERE routine_schema = DATABASE() AND routine_name = 'holdfast_refuse';
     SELECT COUNT(*) > 0 INTO is_afresh FROM information_schema.tables
     WHERE table_schema = DATABASE() AND table_name = 'holdfast_afresh';
     SELECT COUNT(*) = 2 INTO has_tables FROM information_schema.tables
@@ -88,10 +96,17 @@ BEGIN
         -- The catalog also lacks the tables that this account may not use. For those, this gives another error.
         SELECT COUNT(*) INTO has_tables FROM holdfast_guards, holdfast_done WHERE FALSE;
     END IF;
+    IF existing IS NOT NULL THEN
+        CALL holdfast_refuse('LK003', 'a trial');
+    END IF;
+    IF LOCATE('(', existing) THEN
+        SIGNAL SQLSTATE '45000' SET MYSQL_ERRNO = 31017, MESSAGE_TEXT =
+            'holdfast LK017: some procedures are outdated; apply the script of: holdfast schema --guards --replace mysql';
+    END IF;
     COMMIT; -- as the schema's other statements do, if autocommit is off
 END
 ----
-CALL holdfast_check_marks()
+CALL holdfast_check_schema(NULL)
 ----
 -- The highest stamp of each name. `uses` counts the guards, and so reveals an old snapshot.
 CREATE TABLE IF NOT EXISTS holdfast_guards (
@@ -109,8 +124,6 @@ CREATE TABLE IF NOT EXISTS holdfast_done (
     keep_ms    BIGINT NOT NULL,
     expires_at DATETIME(3) NOT NULL
 ) ENGINE = InnoDB ROW_FORMAT = DYNAMIC
-----
-CALL holdfast_check_marks()
 ----
 -- How the other procedures refuse a call.
 
@@ -143,33 +156,143 @@ BEGIN
     START TRANSACTION READ ONLY;
 END
 ----
--- Guards without take-over. holdfast_open and holdfast_begin call holdfast_join, and plain SQL may call either guard.
+-- Take-over: its setting, and how a waiter ends a silent holder.
 
--- Raises the reason why holdfast_guard could not store a stamp.
-CREATE PROCEDURE IF NOT EXISTS holdfast_refuse_stamp(mine VARBINARY(87))
+-- The setting of take-over, or 0 if that is off.
+CREATE PROCEDURE IF NOT EXISTS holdfast_silence(OUT silence_s INT)
 BEGIN
-    DECLARE `X''1` INT;
-    DECLARE highest VARBINARY(87);
-    SELECT stamp INTO highest FROM holdfast_guards WHERE name = SUBSTR(mine, 5, 32) FOR UPDATE;
-    IF highest > mine AND SUBSTR(highest, 58, 13) < SUBSTR(mine, 58, 13) THEN
-        CALL holdfast_refuse('LK002', CONCAT('fences fell: if the store is restored or new, set epoch=',
-            SUBSTR(highest, 38, 3) + 1, ' or more in its URL; see docs/operation/restore.md'));
-    ELSEIF highest > mine THEN
-        CALL holdfast_refuse('LK001', 'stale: a later holder of the lock has been here; acquire it again and start over');
-    ELSEIF highest < mine AND UNIX_TIMESTAMP() - SUBSTR(mine, 58, 10) NOT BETWEEN -86400 AND 604799 THEN
-        CALL holdfast_refuse('LK005', 'the grant is over 7 days old, or the clocks differ by over a day; acquire the lock again');
-    END IF;
-    CALL holdfast_refuse('LK008', 'this transaction has read before its guard, and may have missed a write; retry with the guard first');
+    DECLARE EXIT HANDLER FOR 1142, 1146 SET silence_s = 0;
+    SELECT COALESCE(MAX(seconds), 0) INTO silence_s FROM holdfast_take_over;
 END
 ----
--- Writes the name's row, and so locks it until the transaction ends. An error does not end a MySQL transaction. So
--- the handler does, and begins one in which a caller that ignores the error cannot write.
-CREATE PROCEDURE IF NOT EXISTS holdfast_guard(mine VARCHAR(255) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin)
+-- Raises the error for a wait that has ended. It reads no row, and so does not fix the transaction's snapshot.
+CREATE PROCEDURE IF NOT EXISTS holdfast_refuse_timeout()
+BEGIN
+    DECLARE is_on BOOLEAN;
+    DECLARE EXIT HANDLER FOR 1142, 1146
+        SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1205, MESSAGE_TEXT = 'Lock wait timeout exceeded; another transaction has the lock';
+
+    SELECT COUNT(*) INTO is_on FROM holdfast_take_over WHERE FALSE;
+    SIGNAL SQLSTATE '45205' SET MYSQL_ERRNO = 1205, MESSAGE_TEXT =
+        'Lock wait timeout exceeded; take-over is on, but needs CALL holdfast_end_silent(...) outside this transaction';
+END
+----
+-- Lets a later holder end a transaction that has been silent for this many seconds. 0 turns that off.
+CREATE PROCEDURE IF NOT EXISTS holdfast_take_over(silence_s DOUBLE)
+SQL SECURITY INVOKER
+COMMENT 'revision 01'
+BEGIN
+    DECLARE present_s INT;
+    DECLARE own_wait BIGINT DEFAULT @@lock_wait_timeout;
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN SET lock_wait_timeout = own_wait; RESIGNAL; END;
+
+    IF (silence_s BETWEEN 0 AND 86400 AND silence_s = ROUND(silence_s)) IS NOT TRUE THEN
+        CALL holdfast_refuse('LK003', 'pass the silence in whole seconds, from 1 to 86400, or 0 to turn take-over off');
+    END IF;
+    CALL holdfast_silence(present_s);
+    IF silence_s = 0 AND present_s > 0 THEN
+        DELETE FROM holdfast_take_over WHERE id = 1;
+        BEGIN
+            DECLARE CONTINUE HANDLER FOR 1205 BEGIN END; -- a transaction has the table in use, but an empty one ends nothing
+            SET lock_wait_timeout = 2;
+            DROP TABLE IF EXISTS holdfast_take_over;
+            SET lock_wait_timeout = own_wait;
+        END;
+    ELSEIF silence_s <> present_s THEN
+        IF present_s = 0 THEN
+            CREATE TABLE IF NOT EXISTS holdfast_take_over (id INT PRIMARY KEY, seconds INT NOT NULL) ENGINE = InnoDB;
+        END IF;
+        INSERT INTO holdfast_take_over VALUES (1, silence_s) ON DUPLICATE KEY UPDATE seconds = silence_s;
+        CALL holdfast_silence(present_s);
+    END IF;
+    COMMIT;
+    IF silence_s > 0 AND present_s = 0 THEN
+        CALL holdfast_refuse('LK003', 'grant SELECT on the table holdfast_take_over to the account that has created the procedures');
+    END IF;
+END
+----
+-- Ends silent holders, with the rights of its caller. For a stamp in the list, those are the holders with a lower fence. For
+-- a digest, it is the holder of that transaction lock. @holdfast_ended then says what it has ended, or is NULL, and
+-- @holdfast_obstacle says why it has spared a transaction. If take-over is off, both are NULL.
+CREATE PROCEDURE IF NOT EXISTS holdfast_end_silent(wanted LONGBLOB)
+SQL SECURITY INVOKER
+COMMENT 'revision 01'
+BEGIN
+    DECLARE width INT DEFAULT IF(LEFT(wanted, 4) = 'hs1-', 88, 33);
+    DECLARE next_item INT DEFAULT 1;
+    DECLARE digest VARBINARY(32);
+    DECLARE silence_s, silent_s, first_read, pending, second_read, blocker BIGINT;
+    DECLARE address VARCHAR(40) CHARACTER SET utf8mb4;
+    DECLARE EXIT HANDLER FOR 1568 CALL holdfast_refuse('LK003', 'call holdfast_end_silent outside a transaction');
+
+    IF ((LENGTH(wanted) + 1) MOD width = 0) IS NOT TRUE THEN
+        CALL holdfast_refuse('LK003', 'not a stamp: pass stamps, or the digests of transaction locks, with commas between them');
+    END IF;
+    SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+    START TRANSACTION;
+    CALL holdfast_silence(silence_s);
+    ROLLBACK AND NO CHAIN NO RELEASE;
+    SET @holdfast_ended = NULL, @holdfast_obstacle = IF(silence_s = 0, NULL, IF(width = 88,
+        'it has found no earlier holder that has signed its guard', 'the holder has the name from a store, or from a call that failed or was undone'));
+    WHILE silence_s > 0 AND next_item < LENGTH(wanted) DO
+        -- It reads the committed row twice, because a commit between two reads would look like an open transaction.
+        SET digest = SUBSTR(wanted, next_item + IF(width = 88, 4, 0), 32);
+        SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+        START TRANSACTION;
+        SELECT COALESCE(MAX(uses), 0) INTO first_read FROM holdfast_guards WHERE name = digest;
+        ROLLBACK AND NO CHAIN NO RELEASE;
+        SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED;
+        START TRANSACTION;
+        SELECT MAX(uses) INTO pending FROM holdfast_guards WHERE name = digest AND IF(width = 88,
+            LEFT(stamp, 56) < SUBSTR(wanted, next_item, 56) AND uses >> 58 <> first_read >> 58,
+            LENGTH(stamp) = 0 OR SUBSTR(stamp, 72) = _binary'ffffffffffffffff');
+        ROLLBACK AND NO CHAIN NO RELEASE;
+        SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+        START TRANSACTION;
+        SELECT COALESCE(MAX(uses), 0) INTO second_read FROM holdfast_guards WHERE name = digest;
+        SET blocker = ((pending >> 26) ^ CRC32(CONCAT(@@hostname, @@port))) & 4294967295, next_item = next_item + width;
+        IF first_read = second_read AND pending <> first_read THEN
+            BEGIN
+                DECLARE EXIT HANDLER FOR 1094 BEGIN END; -- it has just ended
+                DECLARE EXIT HANDLER FOR NOT FOUND, 1095, 1227
+                    SET @holdfast_obstacle = CONCAT('connection ', blocker, ' belongs to an account whose sessions this one may not end');
+                SELECT IF(p.command = 'Sleep' OR p.command <> 'Killed' AND p.state IN ('Sending to client', 'Writing to net'), p.time, NULL), LEFT(p.host, 40)
+                INTO silent_s, address FROM information_schema.processlist p WHERE p.id = blocker;
+                -- MySQL counts that time from the start of the last statement, however long that has run.
+                IF silent_s IS NULL THEN
+                    SET @holdfast_worker = blocker, @holdfast_worked_s = UNIX_TIMESTAMP() + 1;
+                ELSEIF blocker = @holdfast_worker THEN
+                    SET silent_s = LEAST(silent_s, UNIX_TIMESTAMP() - @holdfast_worked_s);
+                END IF;
+                IF silent_s > silence_s THEN -- the clock counts whole seconds
+                    KILL CONNECTION blocker;
+                    SET @holdfast_ended = CONCAT('take-over has ended connection ', blocker, ' (', address, '), ',
+                                                 IF(width = 88, 'an earlier', 'a'), ' holder that was silent for ', silent_s, ' s');
+                ELSE
+                    SET @holdfast_obstacle = CONCAT('connection ', blocker, ' has not yet been silent for ', silence_s, ' s');
+                END IF;
+            END;
+        END IF;
+        ROLLBACK AND NO CHAIN NO RELEASE;
+    END WHILE;
+END
+----
+-- The guard. It writes the name's row, and so locks it until the transaction ends.
+
+-- A refusal leaves the transaction open. It waits at most wait_ms for another transaction, rounded up to whole seconds.
+-- MySQL's shortest wait is one, and MariaDB's none.
+--
+-- It signs the row with its connection, so that take-over can find the holder. The signature is in `uses`: from the
+-- highest bit down, 5 bits count the signatures, 32 are the connection, and 26 count the guards. The server's name is
+-- mixed in, so that a row which is being replicated names no connection here.
+CREATE PROCEDURE IF NOT EXISTS holdfast_join(mine VARCHAR(255) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin, wait_ms BIGINT)
+COMMENT 'revision 01'
 BEGIN
     DECLARE digest VARBINARY(128) DEFAULT SUBSTR(mine, 5, 32);
+    DECLARE own_wait BIGINT DEFAULT @@innodb_lock_wait_timeout;
     DECLARE seen BIGINT;
-    DECLARE EXIT HANDLER FOR 31004 RESIGNAL;
-    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; START TRANSACTION READ ONLY; RESIGNAL; END;
+    DECLARE EXIT HANDLER FOR 1205 BEGIN SET innodb_lock_wait_timeout = own_wait; CALL holdfast_refuse_timeout(); END;
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN SET innodb_lock_wait_timeout = own_wait; RESIGNAL; END;
 
     IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
         CALL holdfast_need_transaction();
@@ -179,150 +302,76 @@ BEGIN
     END IF;
 
     -- This locks the row and leaves it unchanged. FOR UPDATE would lock the gap of a missing row, and so other names.
-    INSERT INTO holdfast_guards VALUES (digest, '', 0, 0) ON DUPLICATE KEY UPDATE uses = uses;
+    SET innodb_lock_wait_timeout = CAST(LEAST(GREATEST(CEIL(COALESCE(wait_ms, 0) / 1000), 1 /*M! - 1 */), 100000000) AS UNSIGNED);
+    INSERT INTO holdfast_guards VALUES (digest, LEFT(X'00', 0), 0, 0) ON DUPLICATE KEY UPDATE uses = uses;
+    SET innodb_lock_wait_timeout = own_wait;
     -- The SELECT reads the transaction's snapshot. The UPDATE reads the newest row.
     SELECT uses INTO seen FROM holdfast_guards WHERE name = digest;
-    UPDATE holdfast_guards SET stamp = mine, used_s = UNIX_TIMESTAMP(), uses = uses + 1
+    UPDATE holdfast_guards
+    SET stamp = mine, used_s = UNIX_TIMESTAMP(),
+        uses = (((uses >> 58) + 1) MOD 31) << 58 | ((CONNECTION_ID() ^ CRC32(CONCAT(@@hostname, @@port))) & 4294967295) << 26 | ((uses + 1) & 33554431)
     WHERE name = digest AND uses = seen
       AND (stamp = mine OR stamp < mine AND UNIX_TIMESTAMP() - SUBSTR(mine, 58, 10) BETWEEN -86400 AND 604799);
     IF ROW_COUNT() <> 1 THEN
-        CALL holdfast_refuse_stamp(mine);
+        BEGIN
+            DECLARE own, highest VARBINARY(87) DEFAULT mine;
+            SELECT stamp INTO highest FROM holdfast_guards WHERE name = digest FOR UPDATE;
+            IF highest > own AND SUBSTR(highest, 58, 13) < SUBSTR(own, 58, 13) THEN
+                CALL holdfast_refuse('LK002', CONCAT('fences fell: if the store is restored or new, set epoch=',
+                    SUBSTR(highest, 38, 3) + 1, ' or more in its URL; see docs/operation/restore.md'));
+            ELSEIF highest > own THEN
+                CALL holdfast_refuse('LK001', 'stale: a later holder of the lock has been here; acquire it again and start over');
+            ELSEIF highest < own AND UNIX_TIMESTAMP() - SUBSTR(own, 58, 10) NOT BETWEEN -86400 AND 604799 THEN
+                CALL holdfast_refuse('LK005', 'the grant is over 7 days old, or the clocks differ by over a day; acquire the lock again');
+            END IF;
+            CALL holdfast_refuse('LK008', 'this transaction has read before its guard, and may have missed a write; retry with the guard first');
+        END;
     END IF;
 END
 ----
--- Like holdfast_guard, but a refusal leaves the transaction open. It waits at most wait_ms for another transaction,
--- rounded up to whole seconds. MySQL's shortest wait is one, and MariaDB's none.
-CREATE PROCEDURE IF NOT EXISTS holdfast_join(mine VARCHAR(255) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin, wait_ms BIGINT)
+-- The same for the first statement of a transaction. After a refusal, a caller that ignores the error cannot write.
+CREATE PROCEDURE IF NOT EXISTS holdfast_guard(mine VARCHAR(255) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin)
+COMMENT 'revision 01'
 BEGIN
-    DECLARE digest VARBINARY(128) DEFAULT SUBSTR(mine, 5, 32);
-    DECLARE own_wait BIGINT DEFAULT @@innodb_lock_wait_timeout;
-    DECLARE wait_s BIGINT DEFAULT LEAST(GREATEST(CEIL(COALESCE(wait_ms, 0) / 1000), 1 /*M! - 1 */), 100000000);
-    DECLARE seen BIGINT;
-    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN SET innodb_lock_wait_timeout = own_wait; RESIGNAL; END;
-
-    IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
-        CALL holdfast_need_transaction();
-    END IF;
-    IF (LENGTH(mine) = 87 AND mine REGEXP '^hs1-[0-9a-f]{32}-(?!0{19})[0-9]{19}-[0-9]{13}-[0-9a-f]{16}') IS NOT TRUE THEN
-        CALL holdfast_refuse('LK003', 'not a stamp: pass the text of hf_stamp(), lock.stamp or HOLDFAST_STAMP');
-    END IF;
-
-    SET innodb_lock_wait_timeout = wait_s;
-    INSERT INTO holdfast_guards VALUES (digest, '', 0, 0) ON DUPLICATE KEY UPDATE uses = uses;
-    SET innodb_lock_wait_timeout = own_wait;
-    SELECT uses INTO seen FROM holdfast_guards WHERE name = digest;
-    UPDATE holdfast_guards SET stamp = mine, used_s = UNIX_TIMESTAMP(), uses = uses + 1
-    WHERE name = digest AND uses = seen
-      AND (stamp = mine OR stamp < mine AND UNIX_TIMESTAMP() - SUBSTR(mine, 58, 10) BETWEEN -86400 AND 604799);
-    IF ROW_COUNT() <> 1 THEN
-        CALL holdfast_refuse_stamp(mine);
-    END IF;
-END
-----
--- The simpler routines for a mark, which plain SQL calls. Unlike those of open_close.sql, they miss a commit inside the work.
--- They are installed early, because holdfast_check_marks takes holdfast_once as proof of an earlier installation.
-
-CREATE PROCEDURE IF NOT EXISTS holdfast_once(job TEXT CHARACTER SET utf8mb4, digest TEXT CHARACTER SET utf8mb4, span_ms BIGINT)
-BEGIN
-    DECLARE called_at DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
-    DECLARE same BOOLEAN;
     DECLARE EXIT HANDLER FOR 31004 RESIGNAL;
-    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; START TRANSACTION READ ONLY; RESIGNAL; END;
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK AND NO CHAIN NO RELEASE; START TRANSACTION READ ONLY; RESIGNAL; END;
 
-    IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
-        CALL holdfast_need_transaction();
-    END IF;
-    IF (LENGTH(job) BETWEEN 1 AND 2048 AND LENGTH(digest) <= 255 AND span_ms BETWEEN 1 AND 1e14) IS NOT TRUE THEN
-        CALL holdfast_refuse('LK003', 'pass a key of 1 to 2048 bytes, a request of 0 to 255 bytes, and keep_ms from 1 to 10^14');
-    END IF;
-
-    INSERT INTO holdfast_done VALUES (job, '', NULL, 0, called_at) ON DUPLICATE KEY UPDATE keep_ms = keep_ms;
-    UPDATE holdfast_done
-    SET request = digest, result = NULL, keep_ms = span_ms, expires_at = UTC_TIMESTAMP(3) + INTERVAL span_ms * 1000 MICROSECOND
-    WHERE name = CAST(job AS BINARY) AND expires_at <= called_at;
-    IF ROW_COUNT() <> 1 THEN
-        SELECT request = CAST(digest AS BINARY) INTO same FROM holdfast_done WHERE name = CAST(job AS BINARY) FOR UPDATE;
-        IF same THEN
-            CALL holdfast_refuse('LK006', 'already done: roll back, and use the stored result');
-        END IF;
-        CALL holdfast_refuse('LK007', 'mismatch: this key was done for another request; use a new key');
-    END IF;
+    CALL holdfast_join(mine, 1000 * @@innodb_lock_wait_timeout);
 END
 ----
-CREATE PROCEDURE IF NOT EXISTS holdfast_complete(job TEXT CHARACTER SET utf8mb4, outcome LONGBLOB)
-BEGIN
-    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; START TRANSACTION READ ONLY; RESIGNAL; END;
+-- The mark of a key, for holdfast_open and holdfast_begin.
 
-    UPDATE holdfast_done SET result = COALESCE(outcome, ''), expires_at = UTC_TIMESTAMP(3) + INTERVAL keep_ms * 1000 MICROSECOND
-    WHERE name = CAST(job AS BINARY) AND result IS NULL;
-    IF ROW_COUNT() <> 1 THEN
-        CALL holdfast_refuse('LK003', 'this key has no open mark: call holdfast_once first, in the same transaction');
-    END IF;
-END
-----
--- Like holdfast_once, but it answers 'run', 'done' or 'mismatch', so the transaction can go on.
-CREATE PROCEDURE IF NOT EXISTS holdfast_try_once(job TEXT CHARACTER SET utf8mb4, digest TEXT CHARACTER SET utf8mb4, span_ms BIGINT,
-                                                 wait_ms BIGINT)
+-- Writes an open mark and gives 'run', or describes the mark that is there. The request of an open mark begins with
+-- '#holdfast-open-' and the nonce. `job` is the mark's name. For a key that is not UTF-8, or has a NUL, that is its digest,
+-- as on PostgreSQL, unless a stored mark has the key itself.
+CREATE PROCEDURE IF NOT EXISTS holdfast_write_mark(nonce CHAR(32) CHARACTER SET ascii, hex_key LONGBLOB, digest LONGBLOB, span_ms BIGINT,
+                                                   wait_ms BIGINT, OUT job VARBINARY(2048), OUT state LONGTEXT CHARACTER SET ascii)
 BEGIN
     DECLARE called_at DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
     DECLARE own_wait BIGINT DEFAULT @@innodb_lock_wait_timeout;
-    DECLARE wait_s BIGINT DEFAULT LEAST(GREATEST(CEIL(COALESCE(wait_ms, 0) / 1000), 1 /*M! - 1 */), 100000000);
+    DECLARE open_request VARBINARY(255);
+    DECLARE is_plain BOOLEAN DEFAULT FALSE;
     DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN SET innodb_lock_wait_timeout = own_wait; RESIGNAL; END;
 
-    IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
-        CALL holdfast_need_transaction();
+    IF (LENGTH(hex_key) BETWEEN 2 AND 4096 AND LENGTH(UNHEX(hex_key)) * 2 = LENGTH(hex_key) AND span_ms BETWEEN 1 AND 1e14
+        AND (digest = '-' OR LENGTH(digest) BETWEEN 1 AND 128 AND UNHEX(digest) IS NOT NULL)) IS NOT TRUE THEN
+        CALL holdfast_refuse('LK003', 'pass a key of 1 to 2048 bytes and a request, both in hexadecimal, and keep_ms from 1 to 10^14');
     END IF;
-    IF (LENGTH(job) BETWEEN 1 AND 2048 AND LENGTH(digest) <= 255 AND span_ms BETWEEN 1 AND 1e14) IS NOT TRUE THEN
-        CALL holdfast_refuse('LK003', 'pass a key of 1 to 2048 bytes, a request of 0 to 255 bytes, and keep_ms from 1 to 10^14');
-    END IF;
-
-    SET innodb_lock_wait_timeout = wait_s;
-    INSERT INTO holdfast_done VALUES (job, '', NULL, 0, called_at) ON DUPLICATE KEY UPDATE keep_ms = keep_ms;
-    SET innodb_lock_wait_timeout = own_wait;
-    UPDATE holdfast_done
-    SET request = digest, result = NULL, keep_ms = span_ms, expires_at = UTC_TIMESTAMP(3) + INTERVAL span_ms * 1000 MICROSECOND
-    WHERE name = CAST(job AS BINARY) AND expires_at <= called_at;
-    IF ROW_COUNT() = 1 THEN
-        SELECT 'run' AS state, NULL AS result;
-    ELSE
-        SELECT IF(request = CAST(digest AS BINARY), 'done', 'mismatch') AS state,
-               IF(request = CAST(digest AS BINARY), COALESCE(result, ''), NULL) AS result
-        FROM holdfast_done WHERE name = CAST(job AS BINARY) FOR UPDATE;
-    END IF;
-END
-----
--- The mark of a key, for each procedure that opens a scope.
-
--- The name of a key's mark. A key that is not UTF-8, or has a NUL, is replaced by its digest, as on PostgreSQL. But
--- holdfast_once accepts a NUL, and a mark that it has written counts.
-CREATE PROCEDURE IF NOT EXISTS holdfast_mark_name(hex_key TEXT CHARACTER SET ascii, OUT job VARBINARY(2048))
-BEGIN
-    DECLARE is_plain BOOLEAN DEFAULT FALSE;
-    DECLARE CONTINUE HANDLER FOR 1300, 1366, 1977, 3854 BEGIN END; -- the servers' errors for bytes that are not UTF-8
-
-    SET job = UNHEX(hex_key);
-    SET is_plain = CAST(CONVERT(CONVERT(CONVERT(job USING utf8mb4) USING utf32) USING utf8mb4) AS BINARY) <=> job;
+    -- In the UPDATE itself, this mix of character sets would stop a replica that replays statements.
+    SET job = UNHEX(hex_key), digest = IF(digest = '-', LEFT(X'00', 0), LOWER(CONVERT(digest USING ascii))),
+        open_request = CONCAT(_ascii'#holdfast-open-', nonce, digest);
+    BEGIN
+        DECLARE CONTINUE HANDLER FOR 1300, 1366, 1977, 3854 BEGIN END; -- the servers' errors for bytes that are not UTF-8
+        SET is_plain = CAST(CONVERT(CONVERT(CONVERT(job USING utf8mb4) USING utf32) USING utf8mb4) AS BINARY) <=> job;
+    END;
     IF is_plain AND LOCATE(X'00', job) THEN
         SELECT COUNT(*) INTO is_plain FROM holdfast_done WHERE name = job;
     END IF;
     IF is_plain IS NOT TRUE THEN
         SET job = CONCAT(_ascii'#holdfast-sha256-', CONVERT(SHA2(job, 256) USING ascii));
     END IF;
-END
-----
--- Writes an open mark and gives 'run', or describes the mark that is there. The request of an open mark begins with
--- '#holdfast-open-' and the nonce, so holdfast_once and holdfast_try_once take it for a mismatch, and never for done.
-CREATE PROCEDURE IF NOT EXISTS holdfast_open_mark(nonce CHAR(32) CHARACTER SET ascii, job VARBINARY(2048), digest VARBINARY(128),
-                                                  span_ms BIGINT, wait_ms BIGINT, OUT state LONGTEXT CHARACTER SET ascii)
-BEGIN
-    DECLARE called_at DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
-    -- In the UPDATE itself, this mix of character sets would stop a replica that replays statements.
-    DECLARE open_request VARBINARY(255) DEFAULT CONCAT(_ascii'#holdfast-open-', nonce, digest);
-    DECLARE own_wait BIGINT DEFAULT @@innodb_lock_wait_timeout;
-    DECLARE wait_s BIGINT DEFAULT LEAST(GREATEST(CEIL(wait_ms / 1000), 1 /*M! - 1 */), 100000000);
-    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN SET innodb_lock_wait_timeout = own_wait; RESIGNAL; END;
 
-    SET innodb_lock_wait_timeout = wait_s;
+    SET innodb_lock_wait_timeout = CAST(LEAST(GREATEST(CEIL(wait_ms / 1000), 1 /*M! - 1 */), 100000000) AS UNSIGNED);
     INSERT INTO holdfast_done VALUES (job, LEFT(X'00', 0), NULL, 0, called_at) ON DUPLICATE KEY UPDATE keep_ms = keep_ms;
     SET innodb_lock_wait_timeout = own_wait;
     UPDATE holdfast_done
@@ -371,71 +420,66 @@ BEGIN
     END IF;
 END
 ----
--- Ends the innermost scope by this verb of holdfast_savepoint. It fails if that is another scope, or has no savepoint left.
-CREATE PROCEDURE IF NOT EXISTS holdfast_end_scope(verb VARCHAR(7) CHARACTER SET ascii, nonce LONGTEXT CHARACTER SET ascii,
-                                                  hex_key LONGTEXT CHARACTER SET ascii)
-BEGIN
-    DECLARE slot INT DEFAULT ASCII(@holdfast_scopes) MOD 8;
-    DECLARE scope VARBINARY(64) DEFAULT CONVERT(SHA2(CONCAT(nonce, hex_key), 256) USING ascii);
-    DECLARE is_same BOOLEAN DEFAULT (SUBSTR(@holdfast_scopes, 2, 64) = scope) IS TRUE;
-    DECLARE CONTINUE HANDLER FOR 1305 SET is_same = FALSE;
-
-    IF is_same THEN
-        SET @holdfast_scopes = SUBSTR(@holdfast_scopes, 66);
-        CALL holdfast_savepoint(verb, slot);
-    END IF;
-    IF NOT is_same THEN
-        CALL holdfast_refuse('LK010', 'not the transaction that was opened: the work has committed it, rolled it back or shared its connection');
-    END IF;
-END
-----
 -- Proves that this is still the transaction of holdfast_open, and its innermost scope, and completes the mark. '-'
 -- stands for no result, which is stored as its tag.
 CREATE PROCEDURE IF NOT EXISTS holdfast_close(nonce LONGTEXT CHARACTER SET ascii, hex_key LONGTEXT CHARACTER SET ascii,
                                               hex_result LONGTEXT CHARACTER SET ascii)
+COMMENT 'revision 01'
 BEGIN
+    DECLARE flags INT DEFAULT ASCII(@holdfast_scopes);
+    DECLARE undoes BOOLEAN DEFAULT hex_result <=> '#holdfast-undo';
+    DECLARE is_same BOOLEAN DEFAULT SUBSTR(@holdfast_scopes, 2, 64) <=> CAST(CONVERT(SHA2(CONCAT(nonce, hex_key), 256) USING ascii) AS BINARY) AND flags;
     DECLARE prefix VARBINARY(255) DEFAULT CONCAT(_ascii'#holdfast-open-', LEFT(nonce, 32));
     DECLARE job VARBINARY(2048);
     DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN CALL holdfast_abort(); RESIGNAL; END;
+    DECLARE CONTINUE HANDLER FOR 1305 SET is_same = FALSE;
 
     SET @holdfast_answer = NULL;
-    CALL holdfast_end_scope('release', nonce, hex_key);
-    IF hex_key <> '-' THEN
+    IF is_same THEN
+        SET @holdfast_scopes = SUBSTR(@holdfast_scopes, 66);
+        IF flags & 8 THEN
+            SET is_same = NOT undoes /*M! AND @@in_transaction */; -- the open mark is the rest of the proof
+        ELSE
+            CALL holdfast_savepoint(IF(undoes, 'undo', 'release'), flags MOD 8);
+        END IF;
+    END IF;
+    IF is_same IS NOT TRUE THEN
+        CALL holdfast_refuse('LK010', 'not the transaction that was opened: the work has committed it, rolled it back or shared its connection');
+    END IF;
+    IF hex_key <> '-' AND NOT undoes THEN
         IF hex_result = '-' THEN
             SET hex_result = CONCAT('1e', HEX(_ascii'holdfast:bytes'), '0a');
         ELSEIF (LENGTH(hex_result) > 0 AND LENGTH(UNHEX(hex_result)) * 2 = LENGTH(hex_result)) IS NOT TRUE THEN
             CALL holdfast_refuse('LK003', 'pass the result in hexadecimal, or - for none');
         END IF;
-        CALL holdfast_mark_name(hex_key, job);
+        SET job = IF(flags & 64, CONCAT(_binary'#holdfast-sha256-', CONVERT(SHA2(UNHEX(hex_key), 256) USING ascii)), UNHEX(hex_key));
         UPDATE holdfast_done
-        SET request = SUBSTR(request, LENGTH(prefix) + 1), result = UNHEX(hex_result),
-            expires_at = UTC_TIMESTAMP(3) + INTERVAL keep_ms * 1000 MICROSECOND
-        WHERE name = job AND LEFT(request, LENGTH(prefix)) = prefix;
+        SET request = SUBSTR(request, 48), result = UNHEX(hex_result), expires_at = UTC_TIMESTAMP(3) + INTERVAL keep_ms * 1000 MICROSECOND
+        WHERE name = job AND LEFT(request, 47) = prefix;
         IF ROW_COUNT() <> 1 THEN
             CALL holdfast_refuse('LK010', 'the work has changed or deleted its own mark; roll back');
         END IF;
     END IF;
-    SET @holdfast_answer = CONCAT(_ascii'hf1:', nonce, _ascii':closed');
+    SET @holdfast_answer = IF(undoes, NULL, CONCAT(_ascii'hf1:', nonce, _ascii':closed'));
 END
 ----
 -- Rolls the work and the mark of a scope back, in a transaction that goes on. It fails if more than that was lost, as
 -- after a deadlock, or if the work has committed.
 CREATE PROCEDURE IF NOT EXISTS holdfast_undo(nonce LONGTEXT CHARACTER SET ascii, hex_key LONGTEXT CHARACTER SET ascii)
+COMMENT 'revision 01'
 BEGIN
-    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN CALL holdfast_abort(); RESIGNAL; END;
-
-    CALL holdfast_end_scope('undo', nonce, hex_key);
+    CALL holdfast_close(nonce, hex_key, '#holdfast-undo');
 END
 ----
 -- Guards the stamps, in the given order, and opens the key's mark; '-' stands for none. It sets @holdfast_answer to
--- 'hf1:NONCE:' and a state of holdfast_open_mark. Only 'run' opens a scope, which holdfast_close must close before the
+-- 'hf1:NONCE:' and a state of holdfast_write_mark. Only 'run' opens a scope, which holdfast_close must close before the
 -- commit. A refusal leaves the transaction as it was.
 --
--- @holdfast_scopes lists the open scopes, innermost first. Each has one digit for its savepoint's slot, and 64 of a hash.
---
--- It is created after the procedures that end a scope, so that a program which runs during an upgrade can end its own.
+-- @holdfast_scopes lists the open scopes, innermost first. Each has one byte of flags, and 64 digits of a hash. The low three
+-- bits are its savepoint's slot. 8 means that it has no savepoint, and 64 that its mark is named by the key's digest.
 CREATE PROCEDURE IF NOT EXISTS holdfast_open(nonce LONGTEXT CHARACTER SET ascii, stamps LONGTEXT CHARACTER SET utf8mb4 COLLATE utf8mb4_bin,
     hex_key LONGTEXT CHARACTER SET ascii, digest LONGTEXT CHARACTER SET ascii, span_ms BIGINT, wait_ms BIGINT)
+COMMENT 'revision 01'
 BEGIN
     DECLARE began DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
     DECLARE slot INT DEFAULT (COALESCE(ASCII(@holdfast_scopes), 0) + 1) MOD 8;
@@ -447,25 +491,29 @@ BEGIN
     IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
         CALL holdfast_need_transaction();
     END IF;
-    IF (LENGTH(nonce) = 32 AND UNHEX(nonce) IS NOT NULL AND LENGTH(stamps) > 0 AND (stamps <> '-' OR hex_key <> '-')
-        AND (hex_key = '-' OR LENGTH(hex_key) BETWEEN 2 AND 4096 AND LENGTH(UNHEX(hex_key)) * 2 = LENGTH(hex_key))
-        AND (digest = '-' OR LENGTH(digest) BETWEEN 1 AND 128 AND UNHEX(digest) IS NOT NULL)
-        AND span_ms BETWEEN 1 AND 1e14 AND wait_ms >= 0) IS NOT TRUE THEN
-        CALL holdfast_refuse('LK003', 'pass a nonce, stamps or a key of 1 to 2048 bytes, a request, keep_ms from 1 to 10^14, and wait_ms');
+    IF (LENGTH(nonce) = 32 AND UNHEX(nonce) IS NOT NULL AND LENGTH(stamps) > 0 AND LENGTH(hex_key) > 0 AND (stamps <> '-' OR hex_key <> '-')
+        AND wait_ms >= 0) IS NOT TRUE THEN
+        CALL holdfast_refuse('LK003', 'pass a nonce of 32 hexadecimal digits, stamps or a key, and a wait_ms of 0 or more');
     END IF;
 
-    CALL holdfast_savepoint('set', slot);
+    BEGIN
+        -- MariaDB refuses savepoints after a read of an Aria table.
+        DECLARE EXIT HANDLER FOR 1178 IF hex_key = '-' THEN RESIGNAL; ELSE SET slot = slot + 8; END IF;
+        CALL holdfast_savepoint('set', slot);
+    END;
     BEGIN
         DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN
-            BEGIN
-                -- A deadlock has ended the transaction, or a timeout on a server that rolls back after one.
-                DECLARE CONTINUE HANDLER FOR 1305 BEGIN
-                    IF @@innodb_rollback_on_timeout THEN
-                        CALL holdfast_refuse('LK008', 'the server has rolled this transaction back while it waited for another; retry it');
-                    END IF;
+            IF slot < 8 THEN
+                BEGIN
+                    -- A deadlock has ended the transaction, or a timeout on a server that rolls back after one.
+                    DECLARE CONTINUE HANDLER FOR 1305 BEGIN
+                        IF @@innodb_rollback_on_timeout THEN
+                            CALL holdfast_refuse('LK008', 'the server has rolled this transaction back while it waited for another; retry it');
+                        END IF;
+                    END;
+                    CALL holdfast_savepoint('undo', slot);
                 END;
-                CALL holdfast_savepoint('undo', slot);
-            END;
+            END IF;
             RESIGNAL;
         END;
         WHILE stamps <> '-' AND LENGTH(stamps) > 0 DO
@@ -474,15 +522,14 @@ BEGIN
             SET left_ms = wait_ms - TIMESTAMPDIFF(MICROSECOND, began, UTC_TIMESTAMP(3)) DIV 1000;
         END WHILE;
         IF hex_key <> '-' THEN
-            CALL holdfast_mark_name(hex_key, job);
-            CALL holdfast_open_mark(nonce, job, IF(digest = '-', LEFT(X'00', 0), LOWER(digest)), span_ms, left_ms, state);
+            CALL holdfast_write_mark(nonce, hex_key, digest, span_ms, left_ms, job, state);
         END IF;
     END;
 
     IF state = 'run' THEN
-        SET @holdfast_scopes = LEFT(CONCAT_WS(LEFT(X'00', 0), CHAR(48 + slot), CONVERT(SHA2(CONCAT(nonce, hex_key), 256) USING ascii),
-                                              @holdfast_scopes), 8 * 65);
-    ELSE
+        SET @holdfast_scopes = LEFT(CONCAT_WS(LEFT(X'00', 0), CHAR(IF(hex_key <> '-' AND job <> UNHEX(hex_key), 64, 48) + slot),
+                                              CONVERT(SHA2(CONCAT(nonce, hex_key), 256) USING ascii), @holdfast_scopes), 8 * 65);
+    ELSEIF slot < 8 THEN
         CALL holdfast_savepoint('release', slot);
     END IF;
     SET @holdfast_answer = CONCAT(_ascii'hf1:', nonce, _ascii':', state);
@@ -492,30 +539,40 @@ END
 
 -- Fails unless the transaction that has left this witness has committed. Call it in a transaction of its own, and roll
 -- that back. It rolls back first, so that a transaction which is still open cannot confirm itself.
+--
+-- This server may lag behind the one that has committed. So it gives LK013 only if that is certain: in the session that
+-- has left the witness, or after it has caught up and asked again.
 CREATE PROCEDURE IF NOT EXISTS holdfast_confirm(nonce VARBINARY(255))
+COMMENT 'revision 01'
 BEGIN
-    DECLARE witnesses INT;
-
-    CALL holdfast_need_transaction();
-    ROLLBACK;
-    START TRANSACTION READ WRITE;
-    DELETE FROM holdfast_done WHERE name = CONCAT(_binary'#holdfast-witness-', nonce);
-    SET witnesses = ROW_COUNT();
-    COMMIT;
-    START TRANSACTION READ ONLY;
-    IF witnesses <> 1 THEN
-        CALL holdfast_refuse('LK013', 'not committed: the transaction was rolled back after its work, or was a part of another one');
-    END IF;
-    SET @holdfast_answer = CONCAT(_ascii'hf1:', CONVERT(nonce USING ascii), _ascii':committed');
-END
-----
--- holdfast_confirm may have asked another server than the one that has committed, and that server may lag. This routine
--- asks again, and gives LK013 only if that is certain. The session that has left the witness needs no proof.
-CREATE PROCEDURE IF NOT EXISTS holdfast_recheck(nonce VARBINARY(255))
-BEGIN
+    DECLARE witness VARBINARY(300) DEFAULT CONCAT(_binary'#holdfast-witness-', nonce);
+    DECLARE is_certain BOOLEAN DEFAULT @holdfast_answer <=> CONCAT(_binary'hf1:', nonce, _binary':closed');
     DECLARE sources, witnesses INT DEFAULT 0;
 
-    IF (@holdfast_answer = CONCAT(_binary'hf1:', nonce, _binary':closed')) IS NOT TRUE THEN
+    CALL holdfast_need_transaction();
+    asking: LOOP
+        BEGIN
+            -- Galera may refuse to delete a witness that has only just arrived. That row still proves the commit, and expires later.
+            DECLARE EXIT HANDLER FOR 1213 BEGIN
+                START TRANSACTION READ ONLY;
+                SELECT COUNT(*) INTO witnesses FROM holdfast_done WHERE name = witness LOCK IN SHARE MODE;
+                IF witnesses = 0 THEN
+                    RESIGNAL;
+                END IF;
+            END;
+            ROLLBACK AND NO CHAIN NO RELEASE;
+            START TRANSACTION READ WRITE;
+            DELETE FROM holdfast_done WHERE name = witness;
+            SET witnesses = ROW_COUNT();
+            COMMIT AND NO CHAIN NO RELEASE;
+            START TRANSACTION READ ONLY;
+        END;
+        IF witnesses = 1 THEN
+            LEAVE asking;
+        ELSEIF is_certain THEN
+            CALL holdfast_refuse('LK013', 'not committed: the transaction was rolled back after its work, or was a part of another one');
+        END IF;
+
         BEGIN
             DECLARE CONTINUE HANDLER FOR 1142, 1146 SET sources = 0; -- the table is not granted, or does not exist
             SELECT COUNT(*) INTO sources FROM performance_schema.replication_connection_configuration
@@ -526,42 +583,31 @@ BEGIN
             SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = 'holdfast: this server is or was a replica, so it may not know of the commit';
         END IF;
         -- A node of Galera commits a write only after all earlier ones of its cluster.
-        ROLLBACK AND NO CHAIN NO RELEASE;
         START TRANSACTION READ WRITE;
         INSERT INTO holdfast_done VALUES (CONCAT(_binary'#holdfast-recheck-', nonce), '-', '-', 0, UTC_TIMESTAMP(3));
         DELETE FROM holdfast_done WHERE name = CONCAT(_binary'#holdfast-recheck-', nonce);
         COMMIT AND CHAIN NO RELEASE;
         -- Group Replication has no such order, but it refuses a write of a row that is still on its way.
-        INSERT IGNORE INTO holdfast_done VALUES (CONCAT(_binary'#holdfast-witness-', nonce), '-', '-', 1, UTC_TIMESTAMP(3));
-        DELETE FROM holdfast_done WHERE name = CONCAT(_binary'#holdfast-witness-', nonce) AND keep_ms = 1;
+        INSERT IGNORE INTO holdfast_done VALUES (witness, '-', '-', 1, UTC_TIMESTAMP(3));
+        DELETE FROM holdfast_done WHERE name = witness AND keep_ms = 1;
         COMMIT AND CHAIN NO RELEASE;
-    END IF;
-    BEGIN
-        -- Galera may refuse to delete a witness that has only just arrived. That row still proves the commit, and expires later.
-        DECLARE EXIT HANDLER FOR 1213
-        BEGIN
-            START TRANSACTION READ ONLY;
-            SELECT COUNT(*) INTO witnesses FROM holdfast_done WHERE name = CONCAT(_binary'#holdfast-witness-', nonce) LOCK IN SHARE MODE;
-            IF witnesses = 0 THEN
-                RESIGNAL;
-            END IF;
-            SET @holdfast_answer = CONCAT(_ascii'hf1:', CONVERT(nonce USING ascii), _ascii':committed');
-        END;
-        CALL holdfast_confirm(nonce);
-    END;
+        SET is_certain = TRUE;
+    END LOOP;
+    SET @holdfast_answer = CONCAT(_ascii'hf1:', CONVERT(nonce USING ascii), _ascii':committed');
 END
 ----
--- The scope of a whole transaction. With a lock, clients begin it with holdfast_begin_v2 of signed_guards.sql.
+-- The scope of a whole transaction.
 
 -- The close for holdfast_begin. A witness is a row by which holdfast_confirm can tell that the commit has succeeded.
 CREATE PROCEDURE IF NOT EXISTS holdfast_end(nonce VARBINARY(255), hex_result LONGBLOB, leaves_witness BOOLEAN)
+COMMENT 'revision 01'
 BEGIN
     DECLARE is_same BOOLEAN DEFAULT FALSE;
     DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN CALL holdfast_abort(); RESIGNAL; END;
     DECLARE CONTINUE HANDLER FOR 1305 SET is_same = FALSE;
 
     SET is_same = LEFT(@holdfast_passed, 32) = nonce AND LENGTH(@holdfast_scopes) = 0;
-    SET @holdfast_passed = NULL, @holdfast_answer = NULL;
+    SET @holdfast_passed = NULL, @holdfast_works = NULL, @holdfast_answer = NULL;
     RELEASE SAVEPOINT holdfast_begun;
     IF is_same IS NOT TRUE THEN
         CALL holdfast_refuse('LK010', 'not the transaction that was opened: the work has committed it, rolled it back or shared its connection');
@@ -598,316 +644,64 @@ END
 --
 -- The triggers of protected tables look for a lock in @holdfast_passed, which has the nonce and the stamps. No rollback
 -- resets a variable, so a caller that does not reach holdfast_end must set it to NULL.
+--
+-- It runs with the rights of its caller, because those decide whom take-over may end.
 CREATE PROCEDURE IF NOT EXISTS holdfast_begin(nonce VARBINARY(255), stamps LONGBLOB, hex_key LONGBLOB, digest VARBINARY(255),
                                               span_ms BIGINT, wait_ms BIGINT, raises BOOLEAN)
+SQL SECURITY INVOKER
+COMMENT 'revision 01'
 BEGIN
-    DECLARE began DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
-    DECLARE left_ms BIGINT DEFAULT wait_ms;
+    DECLARE deadline DATETIME(3) DEFAULT UTC_TIMESTAMP(3) + INTERVAL LEAST(wait_ms, 100000000000) * 1000 MICROSECOND;
     DECLARE next_stamp INT DEFAULT 1;
     DECLARE job VARBINARY(2048);
     DECLARE state LONGTEXT CHARACTER SET ascii DEFAULT 'run';
-
-    SET @holdfast_passed = NULL, @holdfast_answer = NULL;
-    IF (LENGTH(nonce) = 32 AND UNHEX(nonce) IS NOT NULL AND LENGTH(stamps) > 0 AND (stamps <> '-' OR hex_key <> '-')
-        AND (hex_key = '-' OR LENGTH(hex_key) BETWEEN 2 AND 4096 AND LENGTH(UNHEX(hex_key)) * 2 = LENGTH(hex_key))
-        AND (digest = '-' OR LENGTH(digest) BETWEEN 1 AND 128 AND UNHEX(digest) IS NOT NULL)
-        AND span_ms BETWEEN 1 AND 1e14 AND wait_ms >= 0) IS NOT TRUE THEN
-        CALL holdfast_refuse('LK003', 'pass a nonce, stamps or a key of 1 to 2048 bytes, a request, keep_ms from 1 to 10^14, and wait_ms');
-    END IF;
-
-    IF stamps <> '-' THEN
-        REPEAT
-            CALL holdfast_join(SUBSTRING_INDEX(SUBSTR(stamps, next_stamp, 88), ',', 1), left_ms);
-            SET next_stamp = next_stamp + 88; -- after a stamp of 87 characters, and its comma
-            SET left_ms = wait_ms - TIMESTAMPDIFF(MICROSECOND, began, UTC_TIMESTAMP(3)) DIV 1000;
-        UNTIL next_stamp > LENGTH(stamps) END REPEAT;
-    ELSEIF @@autocommit /*M! AND NOT @@in_transaction */ THEN
-        CALL holdfast_need_transaction();
-    END IF;
-    IF hex_key <> '-' THEN
-        CALL holdfast_mark_name(hex_key, job);
-        CALL holdfast_open_mark(nonce, job, IF(digest = '-', LEFT(X'00', 0), LOWER(CONVERT(digest USING ascii))), span_ms, left_ms, state);
-    END IF;
-
-    SET @holdfast_answer = CONCAT(_ascii'hf1:', CONVERT(nonce USING ascii), _ascii':', state);
-    IF state = 'run' THEN
-        SAVEPOINT holdfast_begun;
-        SET @holdfast_passed = CONCAT(nonce, stamps), @holdfast_mark = job, @holdfast_scopes = LEFT(X'00', 0);
-    ELSEIF raises THEN
-        CALL holdfast_refuse('LK006', 'this key has a mark: read @holdfast_answer');
-    END IF;
-END
-----
--- Take-over: its setting, and how a waiter ends a silent holder.
-
--- The setting of take-over, or 0 if that is off.
-CREATE PROCEDURE IF NOT EXISTS holdfast_silence(OUT silence_s INT)
-BEGIN
-    DECLARE EXIT HANDLER FOR 1142, 1146 SET silence_s = 0;
-    SELECT COALESCE(MAX(seconds), 0) INTO silence_s FROM holdfast_take_over;
-END
-----
--- Whether the table of take-over exists. Unlike holdfast_silence, it reads no row, and so does not fix the transaction's snapshot.
-CREATE PROCEDURE IF NOT EXISTS holdfast_takes_over(OUT is_on BOOLEAN)
-BEGIN
-    DECLARE EXIT HANDLER FOR 1142, 1146 SET is_on = FALSE;
-    SELECT COUNT(*) = 0 INTO is_on FROM holdfast_take_over WHERE FALSE;
-END
-----
--- Lets a later holder end a transaction that has been silent for this many seconds. 0 turns that off.
-CREATE PROCEDURE IF NOT EXISTS holdfast_take_over(silence_s DOUBLE)
-SQL SECURITY INVOKER
-BEGIN
-    DECLARE `X''` INT;
-    DECLARE present_s INT;
-    DECLARE own_wait BIGINT DEFAULT @@lock_wait_timeout;
-    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN SET lock_wait_timeout = own_wait; RESIGNAL; END;
-
-    IF (silence_s BETWEEN 0 AND 86400 AND silence_s = ROUND(silence_s)) IS NOT TRUE THEN
-        CALL holdfast_refuse('LK003', 'pass the silence in whole seconds, from 1 to 86400, or 0 to turn take-over off');
-    END IF;
-    CALL holdfast_silence(present_s);
-    IF silence_s = 0 AND present_s > 0 THEN
-        DELETE FROM holdfast_take_over WHERE id = 1;
-        BEGIN
-            DECLARE CONTINUE HANDLER FOR 1205 BEGIN END; -- a transaction has the table in use, but an empty one ends nothing
-            SET lock_wait_timeout = 2;
-            DROP TABLE IF EXISTS holdfast_take_over;
-            SET lock_wait_timeout = own_wait;
-        END;
-    ELSEIF silence_s <> present_s THEN
-        IF present_s = 0 THEN
-            CREATE TABLE IF NOT EXISTS holdfast_take_over (id INT PRIMARY KEY, seconds INT NOT NULL) ENGINE = InnoDB;
-        END IF;
-        INSERT INTO holdfast_take_over VALUES (1, silence_s) ON DUPLICATE KEY UPDATE seconds = silence_s;
-        CALL holdfast_silence(present_s);
-    END IF;
-    COMMIT;
-    IF silence_s > 0 AND present_s = 0 THEN
-        CALL holdfast_refuse('LK003', 'grant SELECT on the table holdfast_take_over to the account that has created the procedures');
-    END IF;
-END
-----
--- The connection whose open transaction has signed this name's row with a lower fence, or NULL. It reads the committed
--- row twice, because a commit between two reads would look like an open transaction.
-CREATE PROCEDURE IF NOT EXISTS holdfast_earlier_holder(mine VARBINARY(87), OUT blocker BIGINT)
-BEGIN
-    DECLARE digest VARBINARY(32) DEFAULT SUBSTR(mine, 5, 32);
-    DECLARE first_read, pending, second_read BIGINT;
-
-    SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
-    START TRANSACTION;
-    SELECT COALESCE(MAX(uses), 0) INTO first_read FROM holdfast_guards WHERE name = digest;
-    ROLLBACK AND NO CHAIN NO RELEASE;
-    SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED;
-    START TRANSACTION;
-    SELECT MAX(uses) INTO pending FROM holdfast_guards WHERE name = digest AND LEFT(stamp, 56) < LEFT(mine, 56);
-    ROLLBACK AND NO CHAIN NO RELEASE;
-    SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
-    START TRANSACTION;
-    SELECT COALESCE(MAX(uses), 0) INTO second_read FROM holdfast_guards WHERE name = digest;
-    ROLLBACK AND NO CHAIN NO RELEASE;
-    SET blocker = IF(first_read = second_read AND (pending >> 58) <> (first_read >> 58),
-                     ((pending >> 26) ^ CRC32(CONCAT(@@hostname, @@port))) & 4294967295, NULL);
-END
-----
--- Ends the silent transactions of earlier holders of these stamps, with the rights of its caller. @holdfast_ended then
--- says what it has ended, or is NULL. @holdfast_obstacle says why it has spared a transaction.
-CREATE PROCEDURE IF NOT EXISTS holdfast_end_silent(stamps LONGBLOB)
-SQL SECURITY INVOKER
-BEGIN
-    DECLARE next_stamp INT DEFAULT 1;
-    DECLARE silence_s, silent_s, blocker BIGINT;
-    DECLARE address VARCHAR(40) CHARACTER SET utf8mb4;
-    DECLARE EXIT HANDLER FOR 1568 CALL holdfast_refuse('LK003', 'call holdfast_end_silent outside a transaction');
-
-    IF (LENGTH(stamps) MOD 88 = 87 AND LEFT(stamps, 4) = 'hs1-') IS NOT TRUE THEN
-        CALL holdfast_refuse('LK003', 'not a stamp: pass the text of hf_stamp(), lock.stamp or HOLDFAST_STAMP');
-    END IF;
-    SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
-    START TRANSACTION;
-    CALL holdfast_silence(silence_s);
-    ROLLBACK AND NO CHAIN NO RELEASE;
-    SET @holdfast_ended = NULL, @holdfast_obstacle = 'it has found no earlier holder that has signed its guard';
-    WHILE silence_s > 0 AND next_stamp < LENGTH(stamps) DO
-        CALL holdfast_earlier_holder(SUBSTR(stamps, next_stamp, 87), blocker);
-        SET next_stamp = next_stamp + 88;
-        IF blocker IS NOT NULL THEN
-            BEGIN
-                DECLARE EXIT HANDLER FOR 1094 BEGIN END; -- it has just ended
-                DECLARE EXIT HANDLER FOR NOT FOUND, 1095, 1227
-                    SET @holdfast_obstacle = CONCAT('connection ', blocker, ' belongs to an account whose sessions this one may not end');
-                SELECT IF(p.command = 'Sleep' OR p.command <> 'Killed' AND p.state IN ('Sending to client', 'Writing to net'), p.time, NULL), LEFT(p.host, 40)
-                INTO silent_s, address FROM information_schema.processlist p WHERE p.id = blocker;
-                -- MySQL counts that time from the start of the last statement, however long that has run.
-                IF silent_s IS NULL THEN
-                    SET @holdfast_worker = blocker, @holdfast_worked_s = UNIX_TIMESTAMP() + 1;
-                ELSEIF blocker = @holdfast_worker THEN
-                    SET silent_s = LEAST(silent_s, UNIX_TIMESTAMP() - @holdfast_worked_s);
-                END IF;
-                IF silent_s > silence_s THEN -- the clock counts whole seconds
-                    KILL CONNECTION blocker;
-                    SET @holdfast_ended = CONCAT('take-over has ended connection ', blocker, ' (', address, '), an earlier holder that was silent for ', silent_s, ' s');
-                ELSE
-                    SET @holdfast_obstacle = CONCAT('connection ', blocker, ' has not yet been silent for ', silence_s, ' s');
-                END IF;
-            END;
-            ROLLBACK AND NO CHAIN NO RELEASE;
-        END IF;
-    END WHILE;
-END
-----
--- The guards that clients try first. They sign their row, so that take-over can find its holder.
-
--- Locks the name's row for holdfast_join_v2, which restores the session's timeout.
-CREATE PROCEDURE IF NOT EXISTS holdfast_await_row(digest VARBINARY(128), wait_s BIGINT, waited_s INT, yields BOOLEAN)
-BEGIN
-    DECLARE is_on BOOLEAN;
-    DECLARE left_s BIGINT;
-    DECLARE has_row BOOLEAN DEFAULT FALSE;
-
-    CALL holdfast_takes_over(is_on);
-    SET left_s = IF(is_on AND yields, LEAST(wait_s, 1), wait_s) - waited_s;
-    IF left_s > 0 OR waited_s = 0 THEN
-        BEGIN
-            DECLARE EXIT HANDLER FOR 1205 BEGIN END;
-            SET innodb_lock_wait_timeout = left_s;
-            INSERT INTO holdfast_guards VALUES (digest, LEFT(X'00', 0), 0, 0) ON DUPLICATE KEY UPDATE uses = uses;
-            SET has_row = TRUE;
-        END;
-    END IF;
-    IF NOT has_row AND is_on THEN
-        SIGNAL SQLSTATE '45205' SET MYSQL_ERRNO = 1205, MESSAGE_TEXT =
-            'Lock wait timeout exceeded; take-over is on, but needs CALL holdfast_end_silent(stamp) outside this transaction';
-    ELSEIF NOT has_row THEN
-        SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1205, MESSAGE_TEXT = 'Lock wait timeout exceeded; try restarting transaction';
-    END IF;
-END
-----
--- Like holdfast_join, but it signs the row with its connection, so that a later holder can end the transaction. If it
--- `yields` and take-over is on, it waits at most a second, so that its caller can look at the blocker.
---
--- The signature is in `uses`, because a new column would have to wait for all guarded transactions. From the highest bit
--- down, 5 bits count the signatures, 32 are the connection, and 26 count the guards. The older routines only add 1. The
--- server's name is mixed in, so that a row which is being replicated names no connection here.
-CREATE PROCEDURE IF NOT EXISTS holdfast_join_v2(mine VARCHAR(255) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin, wait_ms BIGINT, yields BOOLEAN)
-BEGIN
-    DECLARE digest VARBINARY(128) DEFAULT SUBSTR(mine, 5, 32);
-    DECLARE own_wait BIGINT DEFAULT @@innodb_lock_wait_timeout;
-    DECLARE wait_s BIGINT DEFAULT LEAST(GREATEST(CEIL(COALESCE(wait_ms, 0) / 1000), 1 /*M! - 1 */), 100000000);
-    DECLARE signature BIGINT DEFAULT (CONNECTION_ID() ^ CRC32(CONCAT(@@hostname, @@port))) & 4294967295;
-    DECLARE seen BIGINT;
-    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN SET innodb_lock_wait_timeout = own_wait; RESIGNAL; END;
-
-    IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
-        CALL holdfast_need_transaction();
-    END IF;
-    IF (LENGTH(mine) = 87 AND mine REGEXP '^hs1-[0-9a-f]{32}-(?!0{19})[0-9]{19}-[0-9]{13}-[0-9a-f]{16}') IS NOT TRUE THEN
-        CALL holdfast_refuse('LK003', 'not a stamp: pass the text of hf_stamp(), lock.stamp or HOLDFAST_STAMP');
-    END IF;
-
-    -- Only a guard that has waited for a second reads the setting, unless that timeout would end the transaction.
-    IF @@innodb_rollback_on_timeout THEN
-        CALL holdfast_await_row(digest, wait_s, 0, yields);
-    ELSE
-        BEGIN
-            DECLARE EXIT HANDLER FOR 1205 CALL holdfast_await_row(digest, wait_s, 1, yields);
-            SET innodb_lock_wait_timeout = LEAST(wait_s, 1);
-            INSERT INTO holdfast_guards VALUES (digest, LEFT(X'00', 0), 0, 0) ON DUPLICATE KEY UPDATE uses = uses;
-        END;
-    END IF;
-    SET innodb_lock_wait_timeout = own_wait;
-    SELECT uses INTO seen FROM holdfast_guards WHERE name = digest;
-    UPDATE holdfast_guards
-    SET stamp = mine, used_s = UNIX_TIMESTAMP(), uses = (((uses >> 58) + 1) MOD 31) << 58 | signature << 26 | ((uses + 1) & 33554431)
-    WHERE name = digest AND uses = seen
-      AND (stamp = mine OR stamp < mine AND UNIX_TIMESTAMP() - SUBSTR(mine, 58, 10) BETWEEN -86400 AND 604799);
-    IF ROW_COUNT() <> 1 THEN
-        CALL holdfast_refuse_stamp(mine);
-    END IF;
-END
-----
--- Like holdfast_open, but it signs the guards as holdfast_join_v2 does.
-CREATE PROCEDURE IF NOT EXISTS holdfast_open_v2(nonce LONGTEXT CHARACTER SET ascii, stamps LONGTEXT CHARACTER SET utf8mb4 COLLATE utf8mb4_bin,
-    hex_key LONGTEXT CHARACTER SET ascii, digest LONGTEXT CHARACTER SET ascii, span_ms BIGINT, wait_ms BIGINT)
-BEGIN
-    DECLARE signature BIGINT DEFAULT (CONNECTION_ID() ^ CRC32(CONCAT(@@hostname, @@port))) & 4294967295;
-    DECLARE next_stamp INT DEFAULT 1;
-
-    CALL holdfast_open(nonce, stamps, hex_key, digest, span_ms, wait_ms);
-    WHILE next_stamp < LENGTH(stamps) DO
-        UPDATE holdfast_guards SET uses = (((uses >> 58) + 1) MOD 31) << 58 | signature << 26 | (uses & 33554431)
-        WHERE name = CAST(SUBSTR(stamps, next_stamp + 4, 32) AS BINARY);
-        SET next_stamp = next_stamp + 88;
-    END WHILE;
-END
-----
--- Waits for the guard of `blocked`, which is one of the stamps, and ends silent holders meanwhile. A transaction cannot
--- see who blocks it, so this rolls back first. It always fails: with LK008 once the guard is free, or with a timeout.
-CREATE PROCEDURE IF NOT EXISTS holdfast_await_outside(stamps LONGBLOB, blocked VARBINARY(88), began DATETIME(3), wait_ms BIGINT)
-SQL SECURITY INVOKER
-BEGIN
-    DECLARE ended, message VARCHAR(255) CHARACTER SET utf8mb4;
-    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK AND NO CHAIN NO RELEASE; START TRANSACTION READ ONLY; RESIGNAL; END;
-
-    LOOP
-        ROLLBACK AND NO CHAIN NO RELEASE;
-        CALL holdfast_end_silent(stamps);
-        SET ended = COALESCE(ended, @holdfast_ended);
-        IF @holdfast_ended IS NULL AND TIMESTAMPDIFF(MICROSECOND, began, UTC_TIMESTAMP(3)) DIV 1000 >= wait_ms THEN
-            SET message = LEFT(CONCAT('Lock wait timeout; ', COALESCE(ended, CONCAT('take-over is on, but ', @holdfast_obstacle))), 128);
-            SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1205, MESSAGE_TEXT = message;
-        END IF;
-        BEGIN
-            DECLARE EXIT HANDLER FOR 1205 BEGIN END;
-            START TRANSACTION READ WRITE;
-            CALL holdfast_join_v2(blocked, 1000, FALSE);
-            SET message = LEFT(CONCAT('holdfast LK008: ', COALESCE(ended, 'this transaction has waited for another; begin it again')), 128);
-            SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = 31008, MESSAGE_TEXT = message;
-        END;
-    END LOOP;
-END
-----
--- holdfast_begin with take-over. It runs with the rights of its caller, because those decide whom it may end. It
--- repeats the steps for the key, because a call of holdfast_begin would cost a tenth more.
-CREATE PROCEDURE IF NOT EXISTS holdfast_begin_v2(nonce VARBINARY(255), stamps LONGBLOB, hex_key LONGBLOB, digest VARBINARY(255),
-                                                 span_ms BIGINT, wait_ms BIGINT, raises BOOLEAN)
-SQL SECURITY INVOKER
-BEGIN
-    DECLARE began DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
-    DECLARE left_ms BIGINT DEFAULT wait_ms;
-    DECLARE next_stamp INT DEFAULT 1;
-    DECLARE job VARBINARY(2048);
-    DECLARE state LONGTEXT CHARACTER SET ascii DEFAULT 'run';
-    DECLARE EXIT HANDLER FOR SQLSTATE '45205' CALL holdfast_await_outside(stamps, SUBSTR(stamps, next_stamp, 87), began, wait_ms);
     -- A refused guard has locked its row without signing it, so nobody could take over if the caller died now.
-    DECLARE EXIT HANDLER FOR 31001, 31002, 31005, 31008 BEGIN
-        DECLARE silence_s INT;
-        CALL holdfast_silence(silence_s);
-        IF silence_s > 0 THEN
-            ROLLBACK AND NO CHAIN NO RELEASE;
-            START TRANSACTION READ ONLY;
-        END IF;
-        RESIGNAL;
-    END;
+    DECLARE EXIT HANDLER FOR 31001, 31002, 31005, 31008 BEGIN ROLLBACK AND NO CHAIN NO RELEASE; START TRANSACTION READ ONLY; RESIGNAL; END;
 
-    SET @holdfast_passed = NULL, @holdfast_answer = NULL;
-    IF (LENGTH(nonce) = 32 AND UNHEX(nonce) IS NOT NULL
-        AND (hex_key = '-' OR LENGTH(hex_key) BETWEEN 2 AND 4096 AND LENGTH(UNHEX(hex_key)) * 2 = LENGTH(hex_key))
-        AND (digest = '-' OR LENGTH(digest) BETWEEN 1 AND 128 AND UNHEX(digest) IS NOT NULL)
-        AND span_ms BETWEEN 1 AND 1e14 AND wait_ms >= 0) IS NOT TRUE THEN
-        CALL holdfast_refuse('LK003', 'pass a nonce, stamps, - or a key of 1 to 2048 bytes, a request, keep_ms from 1 to 10^14, and wait_ms');
+    SET @holdfast_passed = NULL, @holdfast_works = NULL, @holdfast_answer = NULL;
+    IF (LENGTH(nonce) = 32 AND UNHEX(nonce) IS NOT NULL AND LENGTH(stamps) > 0 AND LENGTH(hex_key) > 0 AND (stamps <> '-' OR hex_key <> '-')
+        AND wait_ms >= 0) IS NOT TRUE THEN
+        CALL holdfast_refuse('LK003', 'pass a nonce of 32 hexadecimal digits, stamps or a key, and a wait_ms of 0 or more');
+    ELSEIF stamps = '-' AND @@autocommit /*M! AND NOT @@in_transaction */ THEN
+        CALL holdfast_need_transaction();
     END IF;
 
-    REPEAT
-        CALL holdfast_join_v2(SUBSTRING_INDEX(SUBSTR(stamps, next_stamp, 88), ',', 1), left_ms, TRUE);
-        SET next_stamp = next_stamp + 88;
-        SET left_ms = wait_ms - TIMESTAMPDIFF(MICROSECOND, began, UTC_TIMESTAMP(3)) DIV 1000;
-    UNTIL next_stamp > LENGTH(stamps) END REPEAT;
-
+    WHILE stamps <> '-' AND next_stamp <= LENGTH(stamps) DO
+        BEGIN
+            DECLARE mine VARBINARY(88) DEFAULT SUBSTRING_INDEX(SUBSTR(stamps, next_stamp, 88), ',', 1);
+            DECLARE ended, message VARCHAR(255) CHARACTER SET utf8mb4;
+            -- The first wait lasts a second. Its error tells whether take-over is on.
+            DECLARE EXIT HANDLER FOR 1205 BEGIN
+                GET DIAGNOSTICS CONDITION 1 message = RETURNED_SQLSTATE;
+                IF message = '45205' OR @@innodb_rollback_on_timeout THEN
+                    -- A transaction cannot see who blocks it. So this rolls back, and fails with LK008 once the guard is free.
+                    LOOP
+                        ROLLBACK AND NO CHAIN NO RELEASE;
+                        CALL holdfast_end_silent(stamps);
+                        SET ended = COALESCE(ended, @holdfast_ended);
+                        IF @holdfast_ended IS NULL AND UTC_TIMESTAMP(3) >= deadline THEN
+                            SET message = LEFT(CONCAT_WS('; ', 'Lock wait timeout', COALESCE(ended, CONCAT('take-over is on, but ', @holdfast_obstacle))), 128);
+                            START TRANSACTION READ ONLY;
+                            SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1205, MESSAGE_TEXT = message;
+                        END IF;
+                        BEGIN
+                            DECLARE EXIT HANDLER FOR 1205 BEGIN END;
+                            START TRANSACTION READ WRITE;
+                            CALL holdfast_join(mine, 1000);
+                            CALL holdfast_refuse('LK008', LEFT(COALESCE(ended, 'this transaction has waited for another; begin it again'), 112));
+                        END;
+                    END LOOP;
+                ELSEIF UTC_TIMESTAMP(3) >= deadline THEN
+                    RESIGNAL;
+                END IF;
+                CALL holdfast_join(mine, TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(3), deadline) DIV 1000);
+            END;
+            CALL holdfast_join(mine, LEAST(wait_ms, 1000));
+        END;
+        SET next_stamp = next_stamp + 88; -- after a stamp of 87 characters, and its comma
+    END WHILE;
     IF hex_key <> '-' THEN
-        CALL holdfast_mark_name(hex_key, job);
-        CALL holdfast_open_mark(nonce, job, IF(digest = '-', LEFT(X'00', 0), LOWER(CONVERT(digest USING ascii))), span_ms, left_ms, state);
+        CALL holdfast_write_mark(nonce, hex_key, digest, span_ms, TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(3), deadline) DIV 1000, job, state);
     END IF;
 
     SET @holdfast_answer = CONCAT(_ascii'hf1:', CONVERT(nonce USING ascii), _ascii':', state);
@@ -919,375 +713,230 @@ BEGIN
     END IF;
 END
 ----
--- Transaction locks, which need no store.
+-- Transaction locks, which need no store: see docs/internals/transaction-locks.md.
+--
+-- A call with a tag has a record in @holdfast_works: the tag, its first digest, 19 digits of what it wrote into that row's
+-- `uses`, and 10 of its database's checksum. Its permission is an entry [TAG,DIGESTS] in @holdfast_passed. @holdfast_saved
+-- names the call that has set the savepoint, and the scopes that were open then.
 
--- The sorted digests of a JSON array of names, with commas between them. It gives NULL if a name is not valid.
-CREATE PROCEDURE IF NOT EXISTS holdfast_list_digests(lock_names LONGTEXT CHARACTER SET utf8mb4, OUT digests LONGBLOB)
+-- Takes the permissions of these tags back. If it `proves`, it fails unless the first tag has kept its lock.
+CREATE PROCEDURE IF NOT EXISTS holdfast_end_work(tags LONGBLOB, proves INT)
 BEGIN
-    DECLARE digest VARBINARY(32);
-    -- MySQL puts a binary string into JSON as base64, which would be another name.
-    DECLARE sorted CURSOR FOR
-        SELECT IF(LENGTH(n.lock_name) BETWEEN 1 AND 1024 AND LEFT(CAST(n.lock_name AS BINARY), 11) <> _binary'base64:type',
-                  CAST(LEFT(SHA2(n.lock_name, 256), 32) AS BINARY), NULL)
-        FROM JSON_TABLE(lock_names, '$[*]' COLUMNS (lock_name VARCHAR(1025) CHARACTER SET utf8mb4 PATH '$')) n ORDER BY 1;
-    DECLARE EXIT HANDLER FOR NOT FOUND SET digests = SUBSTR(digests, 2);
+    DECLARE next_tag INT DEFAULT LENGTH(tags) - 31;
+    DECLARE record VARBINARY(93);
+    DECLARE is_kept BOOLEAN;
 
-    SET digests = LEFT(X'00', 0);
-    OPEN sorted;
-    LOOP
-        FETCH sorted INTO digest;
-        SET digests = CONCAT(digests, _binary',', digest);
-    END LOOP;
-END
-----
--- The same for each form of holdfast_lock's argument. Clients pass their digests, which no character set can change.
-CREATE PROCEDURE IF NOT EXISTS holdfast_digests(lock_names LONGTEXT CHARACTER SET utf8mb4 COLLATE utf8mb4_bin, OUT digests LONGBLOB)
-BEGIN
-    IF LEFT(lock_names, 18) = '#holdfast-digests:' THEN
-        SET digests = LOWER(SUBSTR(lock_names, 19));
-    ELSEIF (REGEXP_SUBSTR(lock_names, '[^[:space:]]') = '[') IS NOT TRUE THEN
-        SET digests = IF(LENGTH(lock_names) BETWEEN 1 AND 1024, LEFT(SHA2(lock_names, 256), 32), NULL);
-    ELSEIF JSON_VALID(lock_names) THEN
-        CALL holdfast_list_digests(lock_names, digests);
+    WHILE next_tag > 0 DO
+        BEGIN
+            DECLARE of_record INT DEFAULT LOCATE(SUBSTR(tags, next_tag, 32), @holdfast_works);
+            DECLARE of_entry INT DEFAULT LOCATE(CONCAT(_binary'[', SUBSTR(tags, next_tag, 32)), @holdfast_passed);
+            SET record = SUBSTR(@holdfast_works, of_record, 93), next_tag = next_tag - 33,
+                @holdfast_works = NULLIF(INSERT(@holdfast_works, of_record, 93, LEFT(X'00', 0)), LEFT(X'00', 0));
+            IF of_entry THEN
+                SET @holdfast_passed = NULLIF(CONCAT(LEFT(@holdfast_passed, of_entry - 1),
+                    SUBSTR(@holdfast_passed, LOCATE(_binary']', @holdfast_passed, of_entry) + 1)), LEFT(X'00', 0));
+            END IF;
+        END;
+    END WHILE;
+    IF @holdfast_completion IS NOT NULL AND @holdfast_passed IS NULL THEN
+        SET completion_type = @holdfast_completion, @holdfast_completion = NULL;
     END IF;
-    IF (LENGTH(digests) MOD 33 = 32) IS NOT TRUE THEN
-        CALL holdfast_refuse('LK003', 'pass a name that does not begin with [, or a JSON_ARRAY of names; each is a text of 1 to 1024 bytes');
+    -- No handler of holdfast_begin_work runs after KILL QUERY, so the session may still be as it was during the wait.
+    IF @holdfast_session_wait IS NOT NULL THEN
+        BEGIN
+            DECLARE CONTINUE HANDLER FOR 1105, 1235 BEGIN END; -- Galera may refuse named locks
+            DO RELEASE_LOCK(COALESCE(@holdfast_turnstile, 'holdfast'));
+            SET innodb_lock_wait_timeout = CAST(@holdfast_session_wait AS UNSIGNED), @holdfast_session_wait = NULL;
+        END;
     END IF;
-END
-----
--- Raises the error for a transaction lock whose wait has ended.
-CREATE PROCEDURE IF NOT EXISTS holdfast_refuse_wait()
-BEGIN
-    DECLARE is_on BOOLEAN;
 
-    IF @@innodb_rollback_on_timeout THEN
-        CALL holdfast_refuse('LK008', 'the server has rolled this transaction back while it waited for another; retry it');
+    IF proves AND LENGTH(record) = 93 AND @holdfast_saved = CONCAT_WS(_binary',', LEFT(tags, 32), HEX(@holdfast_scopes)) THEN
+        BEGIN
+            DECLARE EXIT HANDLER FOR 1305 SET is_kept = IF(proves = 2, FALSE, NULL);
+            RELEASE SAVEPOINT holdfast_work;
+            SET is_kept = TRUE;
+        END;
     END IF;
-    CALL holdfast_takes_over(is_on);
-    IF is_on THEN
-        SIGNAL SQLSTATE '45205' SET MYSQL_ERRNO = 1205, MESSAGE_TEXT =
-            'Lock wait timeout exceeded; take-over is on, but needs CALL holdfast_end_silent_holders(names) outside this transaction';
+    IF proves AND is_kept IS NULL AND LENGTH(record) = 93 THEN
+        BEGIN
+            -- The row must have this call's write, and perhaps those of later calls on this connection.
+            DECLARE written BIGINT DEFAULT SUBSTR(record, 65, 19);
+            DECLARE digest VARBINARY(32) DEFAULT SUBSTR(record, 33, 32);
+            DECLARE EXIT HANDLER FOR 1568
+                SELECT COUNT(*) AND SUBSTR(record, 84) = CRC32(DATABASE()) INTO is_kept FROM holdfast_guards
+                WHERE name = digest AND (uses ^ written) >> 26 & 4294967295 = 0 AND (uses - written) & 25165824 = 0;
+            SET TRANSACTION READ WRITE; -- it fails inside a transaction
+            ROLLBACK AND NO CHAIN NO RELEASE;
+        END;
     END IF;
-    SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1205, MESSAGE_TEXT = 'Lock wait timeout exceeded; another transaction has the lock';
-END
-----
--- Undoes what holdfast_lock_rows does to the session for a wait. No handler runs after KILL QUERY, so later calls do it then.
-CREATE PROCEDURE IF NOT EXISTS holdfast_end_wait()
-BEGIN
-    DECLARE CONTINUE HANDLER FOR 1105, 1235 BEGIN END; -- Galera may refuse named locks
-
-    DO RELEASE_LOCK(COALESCE(@holdfast_turnstile, 'holdfast'));
-    SET innodb_lock_wait_timeout = CAST(COALESCE(@holdfast_session_wait, @@innodb_lock_wait_timeout) AS UNSIGNED);
-    SET @holdfast_session_wait = NULL, @holdfast_turnstile = NULL;
-END
-----
--- If the transaction that has inserted a name's row rolls back, InnoDB gives gap locks to all that wait with an INSERT,
--- and they deadlock. So only the caller that has the name's turnstile, a named lock, waits in that way. The others wait
--- here, with FOR UPDATE. Unlike a wait for the turnstile, that shows them to InnoDB's search for deadlocks.
-CREATE PROCEDURE IF NOT EXISTS holdfast_await_name(digest VARBINARY(32), deadline DATETIME(3), OUT has_row BOOLEAN)
-waiting: BEGIN
-    DECLARE left_ms, inserter, last_inserter, misses BIGINT DEFAULT 0;
-
-    SET has_row = FALSE;
-    SAVEPOINT holdfast_waiting;
-    REPEAT
-        -- The pause lets an INSERT finish, because FOR UPDATE would lock the gap of a missing row.
-        SET left_ms = SLEEP(0.005) + TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(3), deadline) DIV 1000;
-        SET innodb_lock_wait_timeout = CAST(LEAST(GREATEST(CEIL(left_ms / 1000), 1 /*M! - 1 */), 100000000) AS UNSIGNED);
-        IF GET_LOCK(@holdfast_turnstile, 0) THEN
-            LEAVE waiting;
+    IF proves AND is_kept IS NOT TRUE THEN
+        -- With autocommit on, a transaction that is open now was begun later, perhaps by the connection's next user.
+        IF @@autocommit THEN
+            CALL holdfast_refuse('LK010', 'the work has lost the lock by a caught deadlock, a commit or a rollback; its writes may have committed');
         END IF;
-        SELECT COUNT(*) INTO has_row FROM holdfast_guards WHERE name = digest FOR UPDATE;
-        IF has_row THEN
-            LEAVE waiting;
-        END IF;
-        -- READ COMMITTED has taken no gap lock. At a higher level this frees it, if the transaction has done nothing else.
-        ROLLBACK TO holdfast_waiting;
-        SET inserter = IS_USED_LOCK(@holdfast_turnstile), misses = IF(inserter = last_inserter, misses + 1, 0), last_inserter = inserter;
-    UNTIL left_ms <= 0 OR misses = 100 END REPEAT; -- the inserter may be waiting for this very transaction
+        ROLLBACK AND NO CHAIN NO RELEASE;
+        START TRANSACTION READ ONLY;
+        CALL holdfast_refuse('LK010', 'the work has lost the lock by a caught deadlock, a commit or a rollback; its later writes are rolled back');
+    END IF;
 END
 ----
--- Locks the rows, and signs them as holdfast_join_v2 does. It makes their stamps stale, except for those in `spared`.
--- The first row's count of guards rises by `step`, and `written` is that row's new value of `uses`.
-CREATE PROCEDURE IF NOT EXISTS holdfast_lock_rows(digests LONGBLOB, spared LONGBLOB, wait_ms BIGINT, step INT, OUT written BIGINT)
+-- Locks the rows, and signs them as holdfast_join does. It makes their stamps stale, except for those of this transaction.
+CREATE PROCEDURE IF NOT EXISTS holdfast_begin_work(tag VARBINARY(255), digests LONGBLOB, stamps LONGBLOB, wait_ms BIGINT, permits INT)
 BEGIN
     DECLARE deadline DATETIME(3) DEFAULT UTC_TIMESTAMP(3) + INTERVAL LEAST(wait_ms, 100000000000) * 1000 MICROSECOND;
     DECLARE next_digest INT DEFAULT 1;
     DECLARE digest VARBINARY(32);
-    DECLARE left_ms, seen BIGINT;
-    DECLARE has_turn, has_row BOOLEAN;
-    DECLARE EXIT HANDLER FOR 1205 BEGIN CALL holdfast_end_wait(); CALL holdfast_refuse_wait(); END;
-    DECLARE EXIT HANDLER FOR 1020 BEGIN -- MariaDB may notice an old snapshot by itself
-        CALL holdfast_end_wait();
-        CALL holdfast_refuse('LK008', 'the snapshot of this transaction has missed a holder of the lock; use READ COMMITTED, or retry');
+    DECLARE seen, written, failure BIGINT;
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN
+        GET DIAGNOSTICS CONDITION 1 failure = MYSQL_ERRNO;
+        CALL holdfast_end_work('-', 0);
+        IF failure IN (1020, 1205, 1213) AND @@autocommit THEN
+            BEGIN
+                DECLARE EXIT HANDLER FOR 31004 START TRANSACTION READ ONLY; -- so that a statement on its way cannot commit by itself
+                CALL holdfast_need_transaction();
+            END;
+        END IF;
+        IF failure = 1020 THEN -- MariaDB may notice an old snapshot by itself
+            CALL holdfast_refuse('LK008', 'the snapshot of this transaction has missed a holder of the lock; use READ COMMITTED, or retry');
+        ELSEIF failure = 1205 AND @@innodb_rollback_on_timeout THEN
+            CALL holdfast_refuse('LK008', 'the server has rolled this transaction back while it waited for another; retry it');
+        ELSEIF failure = 1205 THEN
+            CALL holdfast_refuse_timeout();
+        END IF;
+        RESIGNAL;
     END;
-    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN CALL holdfast_end_wait(); RESIGNAL; END;
 
-    IF @holdfast_session_wait IS NOT NULL THEN
-        CALL holdfast_end_wait();
+    IF ((tag = '-' OR LENGTH(tag) = 32 AND UNHEX(tag) IS NOT NULL) AND LENGTH(digests) MOD 33 = 32 AND wait_ms >= 0) IS NOT TRUE THEN
+        CALL holdfast_refuse('LK003', 'pass - or a tag of 32 hexadecimal digits, the sorted digests of the names, and a wait_ms of 0 or more');
+    ELSEIF @holdfast_session_wait IS NOT NULL THEN
+        CALL holdfast_end_work('-', 0);
     END IF;
     IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
         CALL holdfast_need_transaction();
     END IF;
-    IF (wait_ms >= 0) IS NOT TRUE THEN
-        CALL holdfast_refuse('LK003', 'pass a wait_ms of 0 or more');
-    END IF;
+    SET stamps = CONCAT_WS(_binary',', stamps, @holdfast_passed, @holdfast_works), @holdfast_session_wait = @@innodb_lock_wait_timeout;
 
     -- All rows are locked before the first read, which may fix the snapshot.
+    --
+    -- If the transaction that has inserted a name's row rolls back, InnoDB gives gap locks to all that wait with an INSERT,
+    -- and they deadlock. So only the caller that has the name's turnstile, a named lock, waits in that way. The others wait
+    -- with FOR UPDATE. Unlike a wait for the turnstile, that shows them to InnoDB's search for deadlocks.
     REPEAT
-        SET digest = SUBSTR(digests, next_digest, 32), next_digest = next_digest + 33, has_row = FALSE,
-            left_ms = TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(3), deadline) DIV 1000;
-        -- MySQL would wait up to a second for each further name. Free names pass, because each may take 3 ms.
-        IF left_ms < -1000 - 3 * (next_digest DIV 33) THEN
-            SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1205;
-        END IF;
-        SET @holdfast_session_wait = COALESCE(@holdfast_session_wait, @@innodb_lock_wait_timeout),
-            @holdfast_turnstile = CONCAT('holdfast_', CRC32(DATABASE()), '_', HEX(UNHEX(digest))),
-            innodb_lock_wait_timeout = CAST(LEAST(GREATEST(CEIL(left_ms / 1000), 1 /*M! - 1 */), 100000000) AS UNSIGNED);
-        BEGIN
-            DECLARE EXIT HANDLER FOR 1105, 1235 SET has_turn = NULL;
+        locking: BEGIN
+            DECLARE has_turn BOOLEAN;
+            DECLARE CONTINUE HANDLER FOR 1105, 1235 BEGIN END; -- Galera may refuse named locks
+            SET digest = SUBSTR(digests, next_digest, 32), next_digest = next_digest + 33,
+                @holdfast_turnstile = CONCAT('holdfast_', CRC32(DATABASE()), '_', HEX(UNHEX(digest))),
+                innodb_lock_wait_timeout = CAST(LEAST(GREATEST(CEIL(wait_ms / 1000), 1 /*M! - 1 */), 100000000) AS UNSIGNED);
             SET has_turn = GET_LOCK(@holdfast_turnstile, 0);
-        END;
-        IF NOT has_turn AND (LOCATE(digest, spared) > 0) IS NOT TRUE THEN -- a holder that re-enters need not pause
-            CALL holdfast_await_name(digest, deadline, has_row);
-        END IF;
-        IF NOT has_row THEN
+            IF NOT has_turn AND (LOCATE(digest, stamps) > 0) IS NOT TRUE THEN -- a holder that re-enters need not pause
+                waiting: BEGIN
+                    DECLARE has_row, inserter, last_inserter, misses BIGINT DEFAULT 0;
+                    DECLARE CONTINUE HANDLER FOR 1178, 1305 BEGIN END; -- MariaDB refuses savepoints after a read of an Aria table
+                    SAVEPOINT holdfast_waiting;
+                    REPEAT
+                        -- The pause lets an INSERT finish, because FOR UPDATE would lock the gap of a missing row.
+                        SET wait_ms = SLEEP(0.005) + TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(3), deadline) DIV 1000,
+                            innodb_lock_wait_timeout = CAST(LEAST(GREATEST(CEIL(wait_ms / 1000), 1 /*M! - 1 */), 100000000) AS UNSIGNED);
+                        IF GET_LOCK(@holdfast_turnstile, 0) THEN
+                            LEAVE waiting;
+                        END IF;
+                        SELECT COUNT(*) INTO has_row FROM holdfast_guards WHERE name = digest FOR UPDATE;
+                        IF has_row THEN
+                            LEAVE locking;
+                        END IF;
+                        -- READ COMMITTED has taken no gap lock. At a higher level this frees it, if the transaction has done nothing else.
+                        ROLLBACK TO holdfast_waiting;
+                        SET inserter = IS_USED_LOCK(@holdfast_turnstile), misses = IF(inserter = last_inserter, misses + 1, 0), last_inserter = inserter;
+                    UNTIL wait_ms <= 0 OR misses = 100 END REPEAT; -- the inserter may be waiting for this very transaction
+                END;
+            END IF;
             INSERT INTO holdfast_guards VALUES (digest, LEFT(X'00', 0), 0, 0) ON DUPLICATE KEY UPDATE uses = uses;
             SET has_turn = IF(has_turn IS NULL, NULL, RELEASE_LOCK(@holdfast_turnstile));
+        END;
+        IF next_digest < LENGTH(digests) THEN
+            SET wait_ms = TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(3), deadline) DIV 1000;
+            -- MySQL would wait up to a second for each further name. Free names pass, because each may take 3 ms.
+            IF wait_ms < -1000 - 3 * (next_digest DIV 33) THEN
+                SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1205;
+            END IF;
         END IF;
     UNTIL next_digest > LENGTH(digests) END REPEAT;
     SET innodb_lock_wait_timeout = CAST(@holdfast_session_wait AS UNSIGNED), @holdfast_session_wait = NULL;
 
+    -- A library may have rolled back under an earlier call, which then could not end.
+    IF SUBSTR(@holdfast_works, 84, 10) = CRC32(DATABASE()) THEN
+        SET digest = SUBSTR(@holdfast_works, 33, 32), written = SUBSTR(@holdfast_works, 65, 19);
+        SELECT COUNT(*) INTO seen FROM holdfast_guards
+        WHERE name = digest AND (uses ^ written) >> 26 & 4294967295 = 0 AND (uses - written) & 25165824 = 0;
+        SET @holdfast_works = IF(seen, @holdfast_works, NULL);
+    END IF;
     REPEAT
         SET next_digest = next_digest - 33, digest = SUBSTR(digests, next_digest, 32), seen = NULL;
         SELECT uses INTO seen FROM holdfast_guards WHERE name = digest;
+        -- A record's first lock adds half of the count's range. After a rollback, no later write then looks like its own.
         SET written = (((seen >> 58) + 1) MOD 31) << 58 | ((CONNECTION_ID() ^ CRC32(CONCAT(@@hostname, @@port))) & 4294967295) << 26
-                      | ((seen + IF(next_digest = 1, step, 1)) & 33554431);
+                      | ((seen + IF(next_digest > 1 OR tag = '-' OR LOCATE(digest, @holdfast_works), 1, 16777217)) & 33554431);
         -- The highest id with the same fence and time refuses the last holder from a store, and admits all later ones.
         UPDATE holdfast_guards
-        SET stamp = IF(LENGTH(stamp) = 0 OR LOCATE(stamp, spared) > 0, stamp, CONCAT(LEFT(stamp, 71), _binary'ffffffffffffffff')),
+        SET stamp = IF(LENGTH(stamp) = 0 OR LOCATE(stamp, stamps) > 0, stamp, CONCAT(LEFT(stamp, 71), _binary'ffffffffffffffff')),
             used_s = UNIX_TIMESTAMP(), uses = written
         WHERE name = digest AND uses = seen;
         IF ROW_COUNT() <> 1 THEN
             SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1020;
         END IF;
     UNTIL next_digest = 1 END REPEAT;
-END
-----
--- Locks one name, or a JSON array of names, until the transaction ends. It appends their digests to @holdfast_passed, which
--- the caller must restore. Some clients put them there first, so it adds none twice, and never takes one there as proof of a lock.
-CREATE PROCEDURE IF NOT EXISTS holdfast_lock(lock_names LONGTEXT CHARACTER SET utf8mb4, wait_ms BIGINT)
-BEGIN
-    DECLARE `X''1` INT;
-    DECLARE passed LONGBLOB DEFAULT @holdfast_passed;
-    DECLARE next_digest INT DEFAULT 1;
-    DECLARE digests, added LONGBLOB;
-    DECLARE written BIGINT;
 
-    CALL holdfast_digests(lock_names, digests);
-    CALL holdfast_lock_rows(digests, passed, wait_ms, 1, written);
-    WHILE passed IS NOT NULL AND next_digest < LENGTH(digests) DO
-        IF LOCATE(SUBSTR(digests, next_digest, 32), passed) = 0 THEN
-            SET added = CONCAT_WS(_binary',', added, SUBSTR(digests, next_digest, 32));
+    IF tag <> '-' THEN
+        IF @holdfast_works IS NULL THEN
+            BEGIN
+                DECLARE EXIT HANDLER FOR 1178 SET @holdfast_saved = NULL;
+                SAVEPOINT holdfast_work;
+                SET @holdfast_saved = CONCAT_WS(_binary',', tag, HEX(@holdfast_scopes));
+            END;
         END IF;
-        SET next_digest = next_digest + 33;
-    END WHILE;
-    SET @holdfast_passed = IF(passed IS NULL, digests, CONCAT_WS(_binary',', passed, added));
+        IF permits = 2 AND @holdfast_completion IS NULL THEN
+            SET @holdfast_completion = @@completion_type, completion_type = 2;
+        END IF;
+        SET @holdfast_works = CONCAT(COALESCE(@holdfast_works, LEFT(X'00', 0)), tag, digest,
+                                     CONVERT(CONCAT(LPAD(written, 19, 0), LPAD(CRC32(DATABASE()), 10, 0)) USING ascii));
+        IF permits THEN
+            SET @holdfast_passed = CONCAT(COALESCE(@holdfast_passed, LEFT(X'00', 0)), _binary'[', tag, _binary',', digests, _binary']');
+        END IF;
+    END IF;
 END
 ----
--- The connection that has this name as a transaction lock, and not from a store, or NULL. Unlike holdfast_earlier_holder,
--- it compares all of `uses`, because a holder that re-enters can bring the count of signatures back to its old value.
-CREATE PROCEDURE IF NOT EXISTS holdfast_lock_holder(digest VARBINARY(32), OUT blocker BIGINT)
-BEGIN
-    DECLARE first_read, pending, second_read BIGINT;
-
-    SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
-    START TRANSACTION;
-    SELECT COALESCE(MAX(uses), 0) INTO first_read FROM holdfast_guards WHERE name = digest;
-    ROLLBACK AND NO CHAIN NO RELEASE;
-    SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED;
-    START TRANSACTION;
-    SELECT MAX(uses) INTO pending FROM holdfast_guards WHERE name = digest AND (LENGTH(stamp) = 0 OR SUBSTR(stamp, 72) = _binary'ffffffffffffffff');
-    ROLLBACK AND NO CHAIN NO RELEASE;
-    SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
-    START TRANSACTION;
-    SELECT COALESCE(MAX(uses), 0) INTO second_read FROM holdfast_guards WHERE name = digest;
-    ROLLBACK AND NO CHAIN NO RELEASE;
-    SET blocker = IF(first_read = second_read AND pending <> first_read, ((pending >> 26) ^ CRC32(CONCAT(@@hostname, @@port))) & 4294967295, NULL);
-END
-----
--- Like holdfast_end_silent, for the holders of these transaction locks. If take-over is off, both variables are NULL.
-CREATE PROCEDURE IF NOT EXISTS holdfast_end_silent_holders(lock_names LONGTEXT CHARACTER SET utf8mb4)
-SQL SECURITY INVOKER
+-- Locks one name, or a JSON array of names, until the transaction ends. It gives no permission, because nothing would take that back.
+CREATE PROCEDURE IF NOT EXISTS holdfast_lock(lock_names LONGTEXT CHARACTER SET utf8mb4 COLLATE utf8mb4_bin, wait_ms BIGINT)
+COMMENT 'revision 01'
 BEGIN
     DECLARE digests LONGBLOB;
-    DECLARE next_digest INT DEFAULT 1;
-    DECLARE silence_s, silent_s, blocker BIGINT;
-    DECLARE address VARCHAR(40) CHARACTER SET utf8mb4;
-    DECLARE EXIT HANDLER FOR 1568 CALL holdfast_refuse('LK003', 'call holdfast_end_silent_holders outside a transaction');
 
-    SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
-    START TRANSACTION;
-    CALL holdfast_silence(silence_s);
-    ROLLBACK AND NO CHAIN NO RELEASE;
-    CALL holdfast_digests(lock_names, digests);
-    ROLLBACK AND NO CHAIN NO RELEASE;
-    SET @holdfast_ended = NULL, @holdfast_obstacle = IF(silence_s > 0, 'the holder has the name from a store, or from a call that failed or was undone', NULL);
-    WHILE silence_s > 0 AND next_digest < LENGTH(digests) DO
-        CALL holdfast_lock_holder(SUBSTR(digests, next_digest, 32), blocker);
-        SET next_digest = next_digest + 33;
-        IF blocker IS NOT NULL THEN
-            BEGIN
-                DECLARE EXIT HANDLER FOR 1094 BEGIN END; -- it has just ended
-                DECLARE EXIT HANDLER FOR NOT FOUND, 1095, 1227
-                    SET @holdfast_obstacle = CONCAT('connection ', blocker, ' belongs to an account whose sessions this one may not end');
-                SELECT IF(p.command = 'Sleep' OR p.command <> 'Killed' AND p.state IN ('Sending to client', 'Writing to net'), p.time, NULL), LEFT(p.host, 40)
-                INTO silent_s, address FROM information_schema.processlist p WHERE p.id = blocker;
-                -- MySQL counts that time from the start of the last statement, however long that has run.
-                IF silent_s IS NULL THEN
-                    SET @holdfast_worker = blocker, @holdfast_worked_s = UNIX_TIMESTAMP() + 1;
-                ELSEIF blocker = @holdfast_worker THEN
-                    SET silent_s = LEAST(silent_s, UNIX_TIMESTAMP() - @holdfast_worked_s);
-                END IF;
-                IF silent_s > silence_s THEN -- the clock counts whole seconds
-                    KILL CONNECTION blocker;
-                    SET @holdfast_ended = CONCAT('take-over has ended connection ', blocker, ' (', address, '), a holder that was silent for ', silent_s, ' s');
-                ELSE
-                    SET @holdfast_obstacle = CONCAT('connection ', blocker, ' has not yet been silent for ', silence_s, ' s');
-                END IF;
-            END;
-            ROLLBACK AND NO CHAIN NO RELEASE;
-        END IF;
-    END WHILE;
-END
-----
--- A transaction lock around a client's work: see docs/internals/transaction-locks.md.
---
--- Each call has an entry in @holdfast_passed: [TAG, a state, 19 digits of what it wrote into `uses`, 10 digits of its
--- database's checksum, a comma, DIGESTS].
--- The state is = at first. It becomes ~ if another call's lock has lost the transaction. If the work has ended the
--- transaction by itself, it becomes + after a commit that the row shows, and ! otherwise.
-
-CREATE PROCEDURE IF NOT EXISTS holdfast_is_in_transaction(OUT is_open BOOLEAN)
-BEGIN
-    DECLARE EXIT HANDLER FOR 1568 SET is_open = TRUE;
-
-    SET is_open = FALSE /*M! OR @@in_transaction */;
-    IF NOT is_open THEN
-        SET TRANSACTION READ WRITE;
-        ROLLBACK AND NO CHAIN NO RELEASE;
-    END IF;
-END
-----
--- Whether the first row of this entry still has its write, and perhaps those of later calls on this connection. An entry
--- of another database passes, because its row is out of reach.
-CREATE PROCEDURE IF NOT EXISTS holdfast_has_write(entry VARBINARY(96), OUT has_write BOOLEAN)
-BEGIN
-    DECLARE written BIGINT DEFAULT SUBSTR(entry, 35, 19);
-    DECLARE database_crc BIGINT DEFAULT SUBSTR(entry, 54, 10);
-    DECLARE digest VARBINARY(32) DEFAULT SUBSTR(entry, 65);
-
-    SELECT COUNT(*) OR CRC32(DATABASE()) <> database_crc INTO has_write FROM holdfast_guards
-    WHERE name = digest AND (uses ^ written) >> 26 & 4294967295 = 0 AND (uses - written) & 25165824 = 0;
-END
-----
--- Takes the permissions of these tags back. If it `proves`, it fails unless the first tag has kept its lock. The value 2
--- also refuses a commit inside the work, by the savepoint that holdfast_enter sets for the session's first entry.
-CREATE PROCEDURE IF NOT EXISTS holdfast_leave(tags LONGBLOB, proves INT)
-BEGIN
-    DECLARE is_quiet BOOLEAN DEFAULT ROW_COUNT() = 0; -- as after COMMIT or ROLLBACK, and never after an error
-    DECLARE passed LONGBLOB DEFAULT @holdfast_passed;
-    DECLARE next_tag INT DEFAULT LENGTH(tags) - 31;
-    DECLARE place INT;
-    DECLARE entry VARBINARY(96);
-    DECLARE state VARBINARY(1);
-    DECLARE is_open, has_write BOOLEAN DEFAULT FALSE;
-
-    WHILE next_tag > 0 DO
-        SET place = LOCATE(CONCAT(_binary'[', SUBSTR(tags, next_tag, 32)), passed), next_tag = next_tag - 33;
-        SET entry = IF(place > 0, SUBSTR(passed, place, 96), NULL),
-            passed = IF(place > 0, CONCAT(LEFT(passed, place - 1), SUBSTR(passed, LOCATE(_binary']', passed, place) + 1)), passed);
-    END WHILE;
-    SET state = SUBSTR(entry, 34, 1), @holdfast_passed = IF(LENGTH(passed) > 0, passed, NULL);
-    IF @holdfast_session_wait IS NOT NULL THEN
-        CALL holdfast_end_wait();
-    END IF;
-
-    IF proves = 2 AND state = '=' AND LOCATE(_binary'[', LEFT(passed, place - 1)) = 0 THEN
+    IF LEFT(lock_names, 18) = '#holdfast-digests:' THEN
+        SET digests = LOWER(SUBSTR(lock_names, 19));
+    ELSEIF (REGEXP_SUBSTR(lock_names, '[^[:space:]]') = '[') IS NOT TRUE THEN
+        SET digests = IF(LENGTH(lock_names) BETWEEN 1 AND 1024, LEFT(SHA2(lock_names, 256), 32), NULL);
+    ELSEIF JSON_VALID(lock_names) THEN
         BEGIN
-            DECLARE EXIT HANDLER FOR 1305 SET is_quiet = FALSE;
-            RELEASE SAVEPOINT holdfast_entered;
-            SET has_write = TRUE;
+            DECLARE digest VARBINARY(32);
+            -- MySQL puts a binary string into JSON as base64, which would be another name.
+            DECLARE sorted CURSOR FOR
+                SELECT IF(LENGTH(n.lock_name) BETWEEN 1 AND 1024 AND LEFT(CAST(n.lock_name AS BINARY), 11) <> _binary'base64:type',
+                          CAST(LEFT(SHA2(n.lock_name, 256), 32) AS BINARY), NULL)
+                FROM JSON_TABLE(lock_names, '$[*]' COLUMNS (lock_name VARCHAR(1025) CHARACTER SET utf8mb4 PATH '$')) n ORDER BY 1;
+            DECLARE EXIT HANDLER FOR NOT FOUND SET digests = SUBSTR(digests, 2);
+            SET digests = LEFT(X'00', 0);
+            OPEN sorted;
+            LOOP
+                FETCH sorted INTO digest;
+                SET digests = CONCAT(digests, _binary',', digest);
+            END LOOP;
         END;
-    ELSEIF proves OR is_quiet AND LOCATE(_binary'[', passed) > 0 THEN
-        CALL holdfast_is_in_transaction(is_open);
-        IF state = '=' AND (proves OR NOT is_open) THEN
-            CALL holdfast_has_write(entry, has_write);
-        END IF;
-        IF NOT is_open THEN
-            ROLLBACK AND NO CHAIN NO RELEASE; -- without autocommit, that read has begun a transaction
-        END IF;
-        IF is_quiet AND NOT is_open THEN
-            SET state = IF(has_write OR state = '+', '+', '!');
-            SET @holdfast_passed = REPLACE(REPLACE(@holdfast_passed, _binary'=', state), _binary'~', state);
-        END IF;
     END IF;
-
-    IF proves AND (has_write OR state = '+') IS NOT TRUE THEN
-        IF state = '!' OR state = '=' AND is_quiet AND @@autocommit THEN
-            CALL holdfast_refuse('LK016', 'the work seems to have ended the transaction; if it has caught a deadlock instead, its writes are lost');
-        END IF;
-        -- With autocommit on, a transaction that is open now was begun later, perhaps by the connection's next user.
-        IF NOT @@autocommit THEN
-            CALL holdfast_abort();
-        END IF;
-        IF state = '~' THEN
-            CALL holdfast_refuse('LK008', 'the server has rolled this transaction back while another of its locks waited; retry it');
-        END IF;
-        CALL holdfast_refuse('LK010', IF(@@autocommit,
-            'the work has lost the lock, as by a deadlock that it caught; its later writes may have committed by themselves',
-            'the work has lost the lock by a caught deadlock, a commit or a rollback; its later writes are rolled back'));
+    IF (LENGTH(digests) MOD 33 = 32) IS NOT TRUE THEN
+        CALL holdfast_refuse('LK003', 'pass a name that does not begin with [, or a JSON_ARRAY of names; each is a text of 1 to 1024 bytes');
     END IF;
-    SELECT TRUE INTO is_open; -- so that an enclosing call does not find ROW_COUNT() at 0
-END
-----
--- Locks the names, and gives the permission to write as its last step. It is created after holdfast_leave, so that a
--- program which runs during an upgrade can leave.
-CREATE PROCEDURE IF NOT EXISTS holdfast_enter(tag VARBINARY(255), digests LONGBLOB, stamps LONGBLOB, wait_ms BIGINT)
-BEGIN
-    DECLARE passed LONGBLOB DEFAULT @holdfast_passed;
-    DECLARE written BIGINT;
-    DECLARE is_open, has_write BOOLEAN DEFAULT FALSE;
-    DECLARE EXIT HANDLER FOR 1213, 31008 BEGIN
-        CALL holdfast_is_in_transaction(is_open);
-        IF NOT is_open THEN
-            SET @holdfast_passed = REPLACE(passed, _binary'=', _binary'~');
-            IF @@autocommit THEN
-                START TRANSACTION READ ONLY;
-            END IF;
-        END IF;
-        RESIGNAL;
-    END;
-
-    IF ((tag = '-' OR LENGTH(tag) = 32 AND UNHEX(tag) IS NOT NULL) AND LENGTH(digests) MOD 33 = 32) IS NOT TRUE THEN
-        CALL holdfast_refuse('LK003', 'pass - or a tag of 32 hexadecimal digits, and the sorted digests of the names');
-    END IF;
-    -- The first lock of a name adds half of the count's range. After a rollback, no later write then looks like its own.
-    CALL holdfast_lock_rows(digests, CONCAT_WS(_binary',', passed, stamps), wait_ms,
-                            IF(tag = '-' OR LOCATE(LEFT(digests, 32), passed) > 0, 1, 16777217), written);
-
-    -- A library may have taken the connection from an earlier call, which then could not leave.
-    WHILE NOT has_write AND LEFT(passed, 1) = '[' AND SUBSTR(passed, 34, 1) IN ('=', '~') DO
-        CALL holdfast_has_write(LEFT(passed, 96), has_write);
-        SET passed = IF(has_write, passed, SUBSTR(passed, LOCATE(_binary']', passed) + 1));
-    END WHILE;
-    IF tag <> '-' AND (LOCATE(_binary'[', passed) > 0) IS NOT TRUE THEN
-        SAVEPOINT holdfast_entered;
-    END IF;
-    SET @holdfast_passed = IF(tag = '-', IF(LENGTH(passed) > 0, passed, NULL),
-                              CONCAT(COALESCE(passed, LEFT(X'00', 0)), _binary'[', tag, _binary'=',
-                                     CONVERT(LPAD(written, 19, 0) USING ascii),
-                                     CONVERT(LPAD(CRC32(DATABASE()), 10, 0) USING ascii), _binary',', digests, _binary']'));
+    CALL holdfast_begin_work('-', digests, '-', wait_ms, 0);
 END
 ----
 -- Protected tables. Their triggers come from src/guards/triggers.c.
@@ -1322,8 +971,8 @@ END
 -- Finds old rows without locks, and deletes them by key. It passes over rows that are in use, because during a wait it
 -- would keep the other rows and gaps of its batch locked. A DELETE cannot do that by itself.
 CREATE PROCEDURE IF NOT EXISTS holdfast_prune()
+COMMENT 'revision 01'
 BEGIN
-    DECLARE `X''1` INT;
     DECLARE unused_since BIGINT DEFAULT UNIX_TIMESTAMP() - 8 * 86400;
     DECLARE own_wait BIGINT DEFAULT @@innodb_lock_wait_timeout;
     DECLARE batch_ends DATETIME(3);
@@ -1378,19 +1027,15 @@ BEGIN
     END LOOP;
 END
 ----
--- A dump names the account that has created the procedures, which another server may lack. Only a call can tell.
-CREATE PROCEDURE IF NOT EXISTS holdfast_check_definer()
-SQL SECURITY INVOKER
-BEGIN
-    DECLARE message VARCHAR(128) CHARACTER SET utf8mb4;
-    DECLARE EXIT HANDLER FOR 31003, 1370 COMMIT; -- the call has run, or is not granted
-    DECLARE EXIT HANDLER FOR 1045, 1449 BEGIN
-        SELECT LEFT(CONCAT('holdfast LK015: the DEFINER is missing; CREATE USER, and GRANT it rights on this database: ', r.definer), 128)
-        INTO message FROM information_schema.routines r WHERE routine_schema = DATABASE() AND routine_name = 'holdfast_refuse';
-        SIGNAL SQLSTATE '45000' SET MYSQL_ERRNO = 31015, MESSAGE_TEXT = message;
-    END;
-
-    CALL holdfast_refuse('LK003', 'a trial');
-END
-----
-CALL holdfast_check_definer()
+CALL holdfast_check_schema((
+SELECT COALESCE(REGEXP_REPLACE(CAST(JSON_ARRAYAGG(IF(is_outdated, CONCAT('(', name, ')'), CONCAT('<', name, '>'))) AS CHAR),
+                               '[^<>(),a-z0-9_]', LEFT('-', 0)), '-')
+FROM (SELECT CONVERT(routine_name USING ascii) AS name,
+             CONCAT(routine_comment, '.') < 'revision 01' AND SUBSTR(routine_name, 10) IN (
+                 'take_over', 'end_silent', 'join', 'guard', 'close', 'undo', 'open', 'confirm', 'end', 'begin', 'lock', 'prune') AS is_outdated
+      FROM information_schema.routines
+      WHERE routine_schema = DATABASE() AND routine_type = 'PROCEDURE' AND LEFT(routine_name, 9) = 'holdfast_'
+      UNION ALL
+      SELECT CONVERT(table_name USING ascii), FALSE FROM information_schema.tables
+      WHERE table_schema = DATABASE() AND table_name IN ('holdfast_guards', 'holdfast_done')) existing
+))

@@ -2,7 +2,7 @@
 -- Holdfast's guards for PostgreSQL: see holdfast-guards(7). This is one statement, so it is applied whole or not at all.
 DO $schema$
 DECLARE
-    revision CONSTANT int := 8; -- rises with each change of this schema
+    revision CONSTANT int := 9; -- rises with each change of this schema
     here     CONSTANT oid := (SELECT oid FROM pg_namespace WHERE nspname = current_schema());
     go_on    CONSTANT text := format('start afresh: CREATE TABLE %s.holdfast_afresh (id int)', here::regnamespace);
     receipt        text[];
@@ -18,7 +18,7 @@ BEGIN
 -- One query, so that it sees all or nothing of another installer's work.
 SELECT ARRAY(SELECT unnest('{holdfast_done,holdfast_guards}'::name[]) AS name
              EXCEPT SELECT relname FROM pg_class WHERE relnamespace = here ORDER BY name),
-       EXISTS (SELECT FROM pg_proc WHERE proname = 'holdfast_once' AND pronamespace = here),
+       EXISTS (SELECT FROM pg_proc WHERE proname = 'holdfast_guard' AND pronamespace = here),
        EXISTS (SELECT FROM pg_class WHERE relname = 'holdfast_afresh' AND relnamespace = here),
        (SELECT regexp_match(obj_description(oid, 'pg_proc'), '^revision ([0-9]+), digest (.+)$')
         FROM pg_proc WHERE proname = 'holdfast_schema_digest' AND pronamespace = here)
@@ -88,13 +88,15 @@ BEGIN
     RAISE USING ERRCODE = replace(code, 'LK008', '40001'), MESSAGE = 'holdfast ' || code || ': ' || reason;
 END $$;
 
--- The SET clause of the calling function restores the session's own timeout, in which 0 means for ever.
-CREATE OR REPLACE FUNCTION holdfast_limit_wait(wait_ms bigint) RETURNS text LANGUAGE sql AS $$
-    SELECT set_config('lock_timeout', least(greatest(wait_ms, 1), 2147483647)::text, true)
-$$;
-
 CREATE OR REPLACE FUNCTION holdfast_ms_since(began timestamptz) RETURNS bigint LANGUAGE sql AS $$
     SELECT (1000 * date_part('epoch', clock_timestamp() - began))::bigint
+$$;
+
+-- The SET clause of the calling function restores the session's own timeout, in which 0 means for ever. The wait ends
+-- before statement_timeout does, because that error looks like a cancellation.
+CREATE OR REPLACE FUNCTION holdfast_limit_wait(wait_ms bigint) RETURNS text LANGUAGE sql AS $$
+    SELECT set_config('lock_timeout', greatest(least(greatest(wait_ms, 1), 2147483647, CASE WHEN current_setting('statement_timeout') <> '0' THEN
+        (900 * date_part('epoch', current_setting('statement_timeout')::interval))::bigint - holdfast_ms_since(statement_timestamp()) END), 1)::text, true)
 $$;
 
 -- The triggers that refuse autocommit, and a commit in the middle of the work.
@@ -410,64 +412,6 @@ BEGIN
     END IF;
 END $$;
 
--- The simpler routines for a mark, which plain SQL calls. Unlike those of open_close.sql, they miss a commit inside the work.
-
-CREATE OR REPLACE FUNCTION holdfast_once(job text, digest text, keep_ms bigint) RETURNS void LANGUAGE plpgsql AS $$
-DECLARE
-    span interval := keep_ms * interval '1 ms';
-    tcp  text := holdfast_keep_alive();
-BEGIN
-    IF (octet_length(job) BETWEEN 1 AND 2048 AND octet_length(digest) <= 255 AND keep_ms BETWEEN 1 AND 1e14) IS NOT TRUE THEN
-        PERFORM holdfast_refuse('LK003', 'pass a key of 1 to 2048 bytes, a request of 0 to 255 bytes, and keep_ms from 1 to 10^14');
-    END IF;
-    INSERT INTO holdfast_done AS d VALUES (job, digest, NULL, span, clock_timestamp() + span, holdfast_alone_at())
-    ON CONFLICT (name) DO UPDATE
-        SET request = digest, result = NULL, keep = span, expires_at = clock_timestamp() + span, alone_at = excluded.alone_at
-        WHERE d.expires_at <= statement_timestamp();
-    IF FOUND THEN
-        RETURN;
-    ELSIF (SELECT request <> digest FROM holdfast_done WHERE name = job) THEN
-        PERFORM holdfast_refuse('LK007', 'mismatch: this key was done for another request; use a new key');
-    END IF;
-    PERFORM holdfast_refuse('LK006', 'already done: roll back, and use the stored result');
-END $$;
-
--- Like holdfast_once, but it answers 'run', 'done' or 'mismatch', so the transaction can go on.
-CREATE OR REPLACE FUNCTION holdfast_try_once(job text, digest text, keep_ms bigint, wait_ms bigint, OUT state text, OUT result bytea)
-LANGUAGE plpgsql SET lock_timeout = 0 SET enable_seqscan = off AS $$
-DECLARE
-    wait text := holdfast_limit_wait(wait_ms);
-    span interval := keep_ms * interval '1 ms';
-    tcp  text := holdfast_keep_alive();
-BEGIN
-    IF (octet_length(job) BETWEEN 1 AND 2048 AND octet_length(digest) <= 255 AND keep_ms BETWEEN 1 AND 1e14) IS NOT TRUE THEN
-        PERFORM holdfast_refuse('LK003', 'pass a key of 1 to 2048 bytes, a request of 0 to 255 bytes, and keep_ms from 1 to 10^14');
-    END IF;
-    INSERT INTO holdfast_done AS d VALUES (job, digest, NULL, span, clock_timestamp() + span, holdfast_alone_at())
-    ON CONFLICT (name) DO UPDATE
-        SET request = digest, result = NULL, keep = span, expires_at = clock_timestamp() + span, alone_at = excluded.alone_at
-        WHERE d.expires_at <= statement_timestamp();
-    IF FOUND THEN
-        state := 'run';
-    ELSE
-        SELECT CASE d.request WHEN digest THEN 'done' ELSE 'mismatch' END, CASE d.request WHEN digest THEN coalesce(d.result, '') END
-        INTO state, result FROM holdfast_done d WHERE d.name = job;
-    END IF;
-END $$;
-
-CREATE OR REPLACE FUNCTION holdfast_complete(job text, outcome bytea) RETURNS void LANGUAGE plpgsql AS $$
-DECLARE
-    is_open boolean;
-BEGIN
-    INSERT INTO holdfast_done AS d VALUES (coalesce(job, ''), '', NULL, '0', '-infinity')
-    ON CONFLICT (name) DO UPDATE SET result = coalesce(outcome, ''), expires_at = clock_timestamp() + d.keep
-        WHERE d.result IS NULL
-    RETURNING d.result IS NOT NULL INTO is_open;
-    IF is_open IS NOT TRUE THEN
-        PERFORM holdfast_refuse('LK003', 'this key has no open mark: call holdfast_once first, in the same transaction');
-    END IF;
-END $$;
-
 -- The scope of a guarded transaction. Clients call holdfast_open before the work, and holdfast_close after it.
 
 -- The name of a key's mark. A key that this database's text cannot hold unchanged is replaced by its digest.
@@ -486,7 +430,7 @@ BEGIN
 END $$;
 
 -- Writes an open mark and returns 'run', or describes the mark that is there. The request of an open mark begins with
--- '#holdfast-open-' and the nonce, so holdfast_once and holdfast_try_once take it for a mismatch, and never for done.
+-- '#holdfast-open-' and the nonce.
 CREATE OR REPLACE FUNCTION holdfast_open_mark(nonce text, job text, digest text, keep_ms bigint, wait_ms bigint) RETURNS text
 LANGUAGE plpgsql SET lock_timeout = 0 SET enable_seqscan = off AS $$
 DECLARE
@@ -645,6 +589,24 @@ BEGIN
         PERFORM holdfast_refuse('LK003', 'pass one or more names, each of 1 to 1024 bytes and none NULL');
     END IF;
     PERFORM holdfast_lock('#holdfast-digests:' || digests, wait_ms);
+END $$;
+
+-- The lock around a client's work. The setting holdfast.works lists the tags. It is local, so it ends with the transaction,
+-- and with a rollback to an earlier savepoint.
+CREATE OR REPLACE FUNCTION holdfast_begin_work(tag text, digests text, wait_ms bigint) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+    PERFORM holdfast_lock('#holdfast-digests:' || digests, wait_ms),
+            set_config('holdfast.works', concat(current_setting('holdfast.works', true), '[', tag, ']'), true);
+END $$;
+
+CREATE OR REPLACE FUNCTION holdfast_end_work(tag text) RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+    works text := current_setting('holdfast.works', true);
+BEGIN
+    IF (strpos(works, '[' || tag || ']') > 0) IS NOT TRUE THEN
+        PERFORM holdfast_refuse('LK010', 'the work has lost the lock by a commit or a rollback; its writes may have committed');
+    END IF;
+    works := set_config('holdfast.works', replace(works, '[' || tag || ']', ''), true);
 END $$;
 
 -- Commits after each batch, and passes over rows that are in use.
@@ -1138,9 +1100,9 @@ CREATE OR REPLACE FUNCTION holdfast_schema_digest(place oid) RETURNS text LANGUA
     WITH routines AS (SELECT oid, proname, prosrc FROM pg_proc WHERE pronamespace = place AND proname IN (
         -- The routines of this schema and of earlier ones. A user may have others with the same prefix.
         SELECT 'holdfast_' || unnest('{
-            add_check, add_checks, alone_at, announce, at_commit, await_blockers, await_name, before_commit,
+            add_check, add_checks, alone_at, announce, at_commit, await_blockers, await_name, before_commit, begin_work,
             blocks_others, broken, bypass, check_commit, check_rule, close, close_mark, complete, create_check,
-            create_checks, earlier_holder, end_if_silent, fence_base, guard, has_columns, has_read, has_room, has_row,
+            create_checks, earlier_holder, end_if_silent, end_work, fence_base, guard, has_columns, has_read, has_room, has_row,
             is_own, is_recent, join, keep_alive, limit_wait, lock, lock_of, lock_rows, lock_tables, lock_until,
             locks_for, mark_name, may_update, may_update_in, may_write, may_write_in, ms_since, note_bound_pass,
             note_pass, note_passes, once, open, open_mark, pass_unannounced, prepare_first_rule, protect, protect_bound,

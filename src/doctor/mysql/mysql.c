@@ -27,9 +27,8 @@ enum {
 };
 
 /* The procedures that a client calls with its own rights, without their prefix. */
-static const char of_transactions[] = " begin begin_v2 end commit confirm recheck join_v2 open open_v2 close undo "
-                                      "await_outside end_silent earlier_holder mark_name open_mark refuse silence ";
-static const char of_locks[] = " lock enter leave end_silent_holders digests lock_holder ";
+static const char of_transactions[] = " begin end commit confirm join open close undo end_silent write_mark refuse silence ";
+static const char of_locks[] = " lock begin_work end_work ";
 
 typedef struct procedures {
     hf__names missing, altered, outdated, newer, hidden;
@@ -65,7 +64,7 @@ static bool is_too_old(hf__exam *exam)
 /* A table was lost only if the procedures are there, which an account without EXECUTE cannot tell. */
 static const char *remedy_for_table(hf__exam *exam)
 {
-    int error = error_of_call(exam, "holdfast_once");
+    int error = error_of_call(exam, "holdfast_refuse");
 
     if (error == CALL_DENIED)
         return "install the schema, which fails if the table was dropped from an earlier installation";
@@ -88,25 +87,12 @@ static bool is_among(const char *name, const char *list)
     return strstr(list, word) != NULL;
 }
 
-/* See `repaired` in guards/mysql/script.sql. */
-static long repair_number(const char *body)
+/* A procedure without a comment has the revision 0. */
+static long revision_in(const char *text)
 {
-    const char *marker = strstr(body, "`X''");
+    const char *words = strstr(text, "COMMENT 'revision ");
 
-    return marker != NULL ? strtol(marker + strlen("`X''"), NULL, 10) : 0;
-}
-
-static void judge_difference(hf__exam *exam, const hf__object *procedure, const char *body, procedures *found)
-{
-    if (hf__is_listed_sql(hf_guard_statement("mysql", "repaired"), procedure->name, body)) {
-        hf__names_add(&found->outdated, procedure->name);
-        hf__report(&exam->findings, HF_NOTABLE, "schema",
-                   "%s is outdated; replace it with the script of: holdfast schema --guards --replace mysql",
-                   procedure->name);
-    } else {
-        hf__names_add(repair_number(body) > repair_number(procedure->text) ? &found->newer : &found->altered,
-                      procedure->name);
-    }
+    return words != NULL ? strtol(words + strlen("COMMENT 'revision "), NULL, 10) : 0;
 }
 
 /* A label may come first. */
@@ -117,19 +103,33 @@ static const char *from_begin(const char *sql)
     return begin != NULL ? begin : sql;
 }
 
-static void compare_body(hf__exam *exam, const hf__object *procedure, procedures *found)
+/* The text stays NULL if the account may not see the procedure. The caller frees it. */
+static void describe(hf__exam *exam, const char *name, const char *column, char **text)
 {
-    char sql[256], *body = NULL;
+    char sql[300];
 
     snprintf(sql, sizeof sql,
-             "SELECT routine_definition FROM information_schema.routines "
+             "SELECT %s FROM information_schema.routines "
              "WHERE routine_schema = DATABASE() AND routine_type = 'PROCEDURE' AND routine_name = '%s'",
-             procedure->name);
-    hf__exam_try(exam, sql, hf__copy_row, &body);
-    if (body == NULL || body[0] == '\0')
+             column, name);
+    hf__exam_try(exam, sql, hf__copy_row, text);
+}
+
+static void compare(hf__exam *exam, const hf__object *procedure, procedures *found)
+{
+    char *comment = NULL, *body = NULL;
+
+    describe(exam, procedure->name, "CONCAT('COMMENT ''', routine_comment)", &comment);
+    describe(exam, procedure->name, "routine_definition", &body);
+    long  lead = comment != NULL ? revision_in(comment) - revision_in(procedure->text) : 0;
+
+    if (lead != 0)
+        hf__names_add(lead < 0 ? &found->outdated : &found->newer, procedure->name);
+    else if (body == NULL || body[0] == '\0')
         hf__names_add(&found->hidden, procedure->name);
     else if (!hf__is_same_sql(from_begin(procedure->text), from_begin(body)))
-        judge_difference(exam, procedure, from_begin(body), found);
+        hf__names_add(&found->altered, procedure->name);
+    free(comment);
     free(body);
 }
 
@@ -140,7 +140,7 @@ static void find_procedure(hf__exam *exam, const hf__object *procedure, procedur
     if (error == NO_PROCEDURE)
         hf__names_add(&found->missing, procedure->name);
     else
-        compare_body(exam, procedure, found);
+        compare(exam, procedure, found);
     if (error == CALL_DENIED && is_among(procedure->name, of_transactions))
         hf__names_add(&found->denied, procedure->name);
     if (error == CALL_DENIED && is_among(procedure->name, of_locks))
@@ -152,7 +152,9 @@ static void report_schema(hf__exam *exam, const procedures *found)
     if (found->hidden.count + found->outdated.count + found->newer.count == 0 ||
         found->missing.count + found->altered.count > 0)
         hf__report_objects(exam, &found->missing, &found->altered);
-    hf__names_report(&found->newer, exam, HF_NOTABLE, "schema", "a later release has repaired",
+    hf__names_report(&found->outdated, exam, HF_DANGER, "schema", "these procedures are outdated:",
+                     "install the schema, or apply the script of: holdfast schema --guards --replace mysql");
+    hf__names_report(&found->newer, exam, HF_NOTABLE, "schema", "a later release has changed",
                      "to check that, use its doctor");
     if (found->hidden.count > 0)
         hf__report(&exam->findings, HF_NOTABLE, "schema",
@@ -202,7 +204,7 @@ static void check_rights(hf__exam *exam, const procedures *found)
         hf__report(&exam->findings, HF_DANGER, "rights",
                    "this account lacks SELECT on holdfast_done; install the schema if the database is new, and grant "
                    "that right");
-    else if (found->denied.count + found->missing.count + found->altered.count == 0)
+    else if (found->denied.count + found->missing.count + found->altered.count + found->outdated.count == 0)
         run_trials(exam, found);
 }
 
@@ -243,7 +245,7 @@ static void check(hf__exam *exam)
         hf__exam_run(exam, "pruning_guards");
     else
         hf__report(&exam->findings, HF_NOTABLE, "rights",
-                   "without SELECT on holdfast_guards, only marks show whether pruning is overdue");
+                   "without SELECT on holdfast_guards, take-over fails, and only marks show whether pruning is overdue");
 }
 
 static void examine(hf__exam *exam, const hf_url *url)

@@ -2,15 +2,14 @@
 ROLLBACK;
 START TRANSACTION;
 SELECT 'RANDOM_RANDOM_RANDOM_RANDOM_RAND' INTO @id;
-CALL holdfast_begin_v2(@id, COALESCE(THE_STAMP, CONCAT('hs1-', @id, '-0000000000000000001-', UNIX_TIMESTAMP(), '000-0000000000000000')), @id, '-', 60000, 1000, TRUE);
+CALL holdfast_begin(@id, COALESCE(THE_STAMP, CONCAT('hs1-', @id, '-0000000000000000001-', UNIX_TIMESTAMP(), '000-0000000000000000')), @id, '-', 60000, 1000, TRUE);
 CALL holdfast_end(@id, '-', TRUE);
 ROLLBACK
 ---- try_lock
 ROLLBACK;
 START TRANSACTION;
 SELECT 'RANDOM_RANDOM_RANDOM_RANDOM_RAND' INTO @id;
-CALL holdfast_enter(@id, @id, '-', 1000);
+CALL holdfast_begin_work(@id, @id, '-', 1000, 0);
 CALL holdfast_lock(@id, 1000);
-CALL holdfast_leave(@id, TRUE);
-SELECT NULL INTO @holdfast_passed;
+CALL holdfast_end_work(@id, 2);
 ROLLBACK

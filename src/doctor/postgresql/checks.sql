@@ -2,7 +2,7 @@
 SELECT 'danger', format('%s is missing from the search_path %s', name, current_schemas(false)),
        coalesce((SELECT format('the schema %s has it, so correct search_path or grant USAGE, or else install the schema', relnamespace::regnamespace)
                  FROM pg_class WHERE relname = name LIMIT 1),
-                CASE WHEN to_regproc('holdfast_once') IS NULL THEN 'install the schema' ELSE 'restore it, as docs/operation/schema.md says' END)
+                CASE WHEN to_regproc('holdfast_guard') IS NULL THEN 'install the schema' ELSE 'restore it, as docs/operation/schema.md says' END)
 FROM unnest('{holdfast_done,holdfast_guards}'::text[]) name WHERE to_regclass(name) IS NULL
 ---- tables
 SELECT 'danger', format('%s was altered: %s', name, fault), 'undo that change'

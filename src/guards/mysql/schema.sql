@@ -2,7 +2,7 @@
 -- LEFT(X'00', 0) is an empty text. MariaDB has a mode in which the plain literal is NULL, and Debezium rejects the hexadecimal one.
 --
 -- MySQL locks a procedure before it sees that it exists, and has no other way to create one on a condition. That lock
--- waits for the transactions that have called the procedure, and blocks new calls. So installers leave out what exists.
+-- waits for the transactions that have called the procedure, and blocks new calls. So installers leave out what is current.
 -- Programs may run during an upgrade, so each procedure comes after those that it calls.
 
 \ir schema/await_table.sql
@@ -11,9 +11,9 @@
 ----
 \ir schema/refusals.sql
 ----
-\ir schema/guard.sql
+\ir schema/take_over.sql
 ----
-\ir schema/simple_marks.sql
+\ir schema/guard.sql
 ----
 \ir schema/marks.sql
 ----
@@ -23,16 +23,12 @@
 ----
 \ir schema/begin_end.sql
 ----
-\ir schema/take_over.sql
-----
-\ir schema/signed_guards.sql
-----
 \ir schema/transaction_lock.sql
-----
-\ir schema/enter_leave.sql
 ----
 \ir schema/protection.sql
 ----
 \ir schema/prune.sql
 ----
-\ir schema/check_definer.sql
+CALL holdfast_check_schema((
+\ir existing.sql
+))

@@ -3,15 +3,14 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include <holdfast/guard.h>
 
 #include "base/error.h"
+#include "transaction/dialects/permission.h"
 #include "transaction/values/digests.h"
 
-#define DIGESTS "'#holdfast-digests:%s'"
 #define ROLLBACK_WAIT_MS 1000 /* for the server to undo the work of a holder that was ended */
 #define PAUSE_MAX_MS 10
 
@@ -27,7 +26,9 @@ static int run_with(const hf__lock_call *call, const char *sql, const hf_param p
 {
     if (hf__session_try(call->session, sql, params, count))
         return HF_OK;
-    return hf__sql_error_of_lock(&call->session->reply.error, call->shown, &call->session->err);
+    int status = hf__sql_error_of_lock(&call->session->reply.error, call->shown, &call->session->err);
+    hf__session_note_take_over(call->session, &call->session->reply.error, &call->session->err);
+    return status;
 }
 
 /* For a statement that follows the wait or the work. */
@@ -45,7 +46,11 @@ static int call_routine(const hf__lock_call *call)
 {
     hf__buffer sql = {0};
 
-    hf__buffer_print(&sql, "SELECT holdfast_lock(" DIGESTS ", %" PRId64 ")", call->digests.bytes, call->wait_ms);
+    if (call->tag[0] != '\0')
+        hf__buffer_print(&sql, "SELECT holdfast_begin_work('%s', '", call->tag);
+    else
+        hf__buffer_print(&sql, "SELECT holdfast_lock('#holdfast-digests:");
+    hf__buffer_print(&sql, "%s', %" PRId64 ")", call->digests.bytes, call->wait_ms);
     int status = sql.failed ? hf__session_out_of_memory(call->session) : run_with(call, sql.bytes, NULL, 0);
     hf__buffer_finish(&sql);
     return status;
@@ -76,28 +81,32 @@ int hf__lock_in_postgresql(const hf__lock_call *call)
     return !undo_on_postgresql(session) && status == HF_BUSY ? fail_afterwards(session, &session->reply.error) : status;
 }
 
-int hf__lock_prove_on_postgresql(hf__session *session)
+int hf__lock_end_on_postgresql(const hf__lock_call *call, int status)
 {
-    if (session->adapter.is_ready == NULL || !session->adapter.is_ready(session->connection))
-        return HF_OK;
-    return hf__session_try(session, "SELECT 1", NULL, 0) ? HF_OK : fail_afterwards(session, &session->reply.error);
+    hf__session *session = call->session;
+    char         sql[100];
+
+    if (status != HF_OK || call->tag[0] == '\0')
+        return status;
+    if (session->adapter.is_ready != NULL && !session->adapter.is_ready(session->connection))
+        return hf__fail(&session->err, HF_ETRANSACTION,
+                        "cannot prove that %s was kept, because the connection is busy; the work must read all "
+                        "its results before it returns",
+                        call->shown);
+    snprintf(sql, sizeof sql, "SELECT holdfast_end_work('%s')", call->tag);
+    return hf__session_try(session, sql, NULL, 0) ? HF_OK : fail_afterwards(session, &session->reply.error);
 }
 
 /* ------------------------------------------------------------------ MySQL ------------------------------------- */
 
-int hf__lock_leave_on_mysql(hf__session *session, hf__permission **list, const hf__permission *kept, int status)
+int hf__lock_end_on_mysql(const hf__lock_call *call, int status)
 {
-    while (*list != kept) {
-        hf__permission *last = *list;
-        hf__sql_error   error;
+    hf__sql_error error;
 
-        *list = last->earlier;
-        if (!hf__permission_leave(last, session, status == HF_OK && *list == kept, &error) &&
-            (status == HF_OK || status == HF_BUSY)) /* after these two, the caller may go on */
-            status = fail_afterwards(session, &error);
-        free(last);
-    }
-    return status;
+    if (hf__permission_end(call->session, call->tag, status == HF_OK, &error))
+        return status;
+    /* After these two, the caller would go on. */
+    return status == HF_OK || status == HF_BUSY ? fail_afterwards(call->session, &error) : status;
 }
 
 static void add_note(hf_error *err, const char *words, const char *detail)
@@ -125,7 +134,7 @@ bool hf__end_silent_holders(hf__session *idle, const char *digests, const char *
     hf__buffer sql = {0};
     bool       has_ended = false;
 
-    hf__buffer_print(&sql, "CALL holdfast_end_silent_holders(" DIGESTS ")", digests);
+    hf__buffer_print(&sql, "CALL holdfast_end_silent('%s')", digests);
     const char *report = sql.failed ? "out of memory" : ask_for_take_over(idle, sql.bytes, &has_ended);
     hf__buffer_finish(&sql);
     if (has_ended)
@@ -141,28 +150,18 @@ static void defer_take_over(const hf__lock_call *call)
     snprintf(call->scope->awaited, sizeof call->scope->awaited, "%s", call->shown);
 }
 
-/* After a failure, it has left again, and says whether take-over should follow. */
+/* After a failure, it has ended the work again, and says whether take-over should follow. */
 static int enter(const hf__lock_call *call, int64_t wait_ms, bool *needs_take_over)
 {
-    hf__session    *session = call->session;
-    hf__wait        wait = hf__wait_begin(wait_ms, NULL);
-    hf__permission *permission = hf__permission_new(session, call->permissions != NULL);
+    hf__session *session = call->session;
+    hf__wait     wait = hf__wait_begin(wait_ms, NULL);
 
-    if (permission == NULL)
-        return HF_EEXHAUSTED;
-    if (!hf__permission_enter(permission, session, call->digests.bytes, wait_ms)) {
-        int status = hf__sql_error_of_lock(&session->reply.error, call->shown, &session->err);
-
-        *needs_take_over = hf__sql_error_needs_take_over(&session->reply.error, hf__wait_left_ms(wait) == 0);
-        return hf__lock_leave_on_mysql(session, &permission, NULL, status);
-    }
-    if (call->permissions == NULL) {
-        free(permission);
-    } else {
-        permission->earlier = *call->permissions;
-        *call->permissions = permission;
-    }
-    return HF_OK;
+    if (hf__permission_begin(session, call->tag, call->digests.bytes, wait_ms))
+        return HF_OK;
+    int status = hf__sql_error_of_lock(&session->reply.error, call->shown, &session->err);
+    *needs_take_over = hf__sql_error_needs_take_over(&session->reply.error, hf__wait_left_ms(wait) == 0);
+    hf__session_note_take_over(session, &session->reply.error, &session->err);
+    return hf__lock_end_on_mysql(call, status);
 }
 
 /* A transaction cannot see who blocks it. So take-over needs a second connection, or must follow the rollback. It comes

@@ -3,7 +3,7 @@
 #ifndef HF_TRANSACTION_LOCK_H
 #define HF_TRANSACTION_LOCK_H
 
-#include "transaction/dialects/permission.h"
+#include "base/id.h"
 #include "transaction/dialects/scope.h"
 
 typedef struct hf__lock_call {
@@ -13,8 +13,7 @@ typedef struct hf__lock_call {
     hf__buffer   digests; /* of hf__digests_of() */
     const char  *shown;   /* the names, for a message */
     int64_t      wait_ms;
-
-    hf__permission **permissions; /* on MySQL, the list that gets the call's permission; NULL: it only locks */
+    char tag[HF_ID_HEX]; /* of the work; empty: the call only locks */
 } hf__lock_call;
 
 /* Unless the call has a scope, HF_BUSY leaves the transaction usable. */
@@ -22,12 +21,9 @@ int hf__lock_in_postgresql(const hf__lock_call *call);
 int hf__lock_in_mysql(const hf__lock_call *call);
 int hf__lock_in_sqlite(const hf__lock_call *call);
 
-/* After the work has succeeded, this proves that the transaction has not failed, if the adapter allows a statement. */
-int hf__lock_prove_on_postgresql(hf__session *session);
-
-/* After a work that has ended with `status`, this leaves and frees the permissions that the list has got since it
- * began with `kept`. The earliest of them proves its lock. Returns the first failure. */
-int hf__lock_leave_on_mysql(hf__session *session, hf__permission **list, const hf__permission *kept, int status);
+/* Each follows a work that has ended with `status`, and proves the lock after a success. They return the first failure. */
+int hf__lock_end_on_postgresql(const hf__lock_call *call, int status);
+int hf__lock_end_on_mysql(const hf__lock_call *call, int status);
 
 /* Take-over on MySQL, through a session without a transaction. Adds its outcome to the text of `busy`, and returns
  * whether it has ended a holder. */

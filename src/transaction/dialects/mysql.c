@@ -34,7 +34,7 @@ static int read_answer(hf__scope *scope)
     return status == HF_OK ? hf__scope_take_answer(scope) : status;
 }
 
-/* holdfast_begin_v2 tells of a take-over only in the words of its error. */
+/* holdfast_begin tells of a take-over only in the words of its error. */
 static void report_take_over(const hf__scope *scope)
 {
     const char *ended = strstr(scope->session->reply.error.message, "take-over has ended");
@@ -43,10 +43,9 @@ static void report_take_over(const hf__scope *scope)
         hf__report_take_over(ended, scope->awaited);
 }
 
-/* holdfast_begin_v2 can take over from a silent holder, and needs a stamp for that. */
 static int open_scope(hf__scope *scope)
 {
-    hf__routine_begin(scope, scope->stamps.count > 0 ? "CALL holdfast_begin_v2" : "CALL holdfast_begin");
+    hf__routine_begin(scope, "CALL holdfast_begin");
     hf__routine_add_opening(scope);
     hf__routine_add_flag(scope, true); /* each answer but "run" raises an error */
     int status = hf__routine_send(scope, begin_and_run);
@@ -87,15 +86,49 @@ static void roll_back(hf__session *session)
     hf__session_clean_up(session, "ROLLBACK" AND_NOTHING_ELSE);
 }
 
-static bool is_needed(const char *statement, const char *existing)
+static bool is_listed(const char *existing, const char brackets[2], const char *name)
+{
+    char entry[80];
+
+    snprintf(entry, sizeof entry, "%c%s%c", brackets[0], name, brackets[1]);
+    return strstr(existing, entry) != NULL;
+}
+
+static int run_step(hf__session *session, const char *step, const char *name, const char *definition)
+{
+    hf__buffer  sql = {0};
+    const char *word = strstr(step, "NAME") != NULL ? "NAME" : "DEFINITION", *at = strstr(step, word);
+
+    if (at == NULL)
+        return hf__session_run_install(session, step);
+    hf__buffer_print(&sql, "%.*s%s%s", (int)(at - step), step, word[0] == 'N' ? name : definition, at + strlen(word));
+    int status = sql.failed ? hf__session_out_of_memory(session) : hf__session_run_install(session, sql.bytes);
+    hf__buffer_finish(&sql);
+    return status;
+}
+
+static int replace(hf__session *session, const char *name, const char *definition)
+{
+    int    status = HF_OK;
+    size_t i;
+
+    for (i = 0; hf_guard_replacement(i + 1) != NULL; i++)
+        if (status == HF_OK)
+            status = run_step(session, hf_guard_replacement(i), name, definition);
+    hf__session_clean_up(session, hf_guard_replacement(i));
+    return status;
+}
+
+static int run_if_needed(hf__session *session, const char *statement, const char *existing)
 {
     const char *condition = strstr(statement, "IF NOT EXISTS holdfast_");
-    char        name[65], entry[sizeof name + 2];
+    char        name[65];
 
     if (condition == NULL || sscanf(condition, "IF NOT EXISTS %64[a-z0-9_]", name) != 1)
-        return true;
-    snprintf(entry, sizeof entry, "<%s>", name);
-    return strstr(existing, entry) == NULL;
+        return hf__session_run_install(session, statement);
+    if (is_listed(existing, "()", name))
+        return replace(session, name, strstr(condition, name));
+    return is_listed(existing, "<>", name) ? HF_OK : hf__session_run_install(session, statement);
 }
 
 static int check_version(hf__session *session)
@@ -107,7 +140,7 @@ static int check_version(hf__session *session)
     return status;
 }
 
-static int create_missing(hf__session *session)
+static int run_schema(hf__session *session)
 {
     const char *sql;
     int         status = hf__session_run(session, hf_guard_statement("mysql", "existing"));
@@ -115,8 +148,7 @@ static int create_missing(hf__session *session)
 
     session->reply = (hf_reply){0}; /* or the next statement would free the list */
     for (size_t i = 0; status == HF_OK && (sql = hf_guard_schema("mysql", i)) != NULL; i++)
-        if (is_needed(sql, hf__tx_reply_first(&existing)))
-            status = hf__session_run_install(session, sql);
+        status = run_if_needed(session, sql, hf__tx_reply_first(&existing));
     hf__tx_reply_clear(&existing);
     return status;
 }
@@ -126,7 +158,7 @@ static int install(hf__session *session)
     int status = check_version(session);
 
     if (status == HF_OK)
-        status = create_missing(session);
+        status = run_schema(session);
     if (session->adapter.in_transaction(session->connection)) /* without autocommit, the checks have begun one */
         hf__session_clean_up(session, "ROLLBACK" AND_NOTHING_ELSE);
     return status;

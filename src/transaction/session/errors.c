@@ -175,7 +175,7 @@ int hf__sql_error_of_own(const hf__sql_error *error, hf_error *err)
                       err);
     if (is_denied(error) && says(error, "holdfast_"))
         return report(error, HF_ETRANSACTION, "grant this account the rights that docs/operation/schema.md lists", err);
-    if (is_refusal(error, "LK014") || is_refusal(error, "LK015"))
+    if (is_refusal(error, "LK014") || is_refusal(error, "LK015") || is_refusal(error, "LK017"))
         return report(error, HF_ETRANSACTION, "the schema needs a repair", err);
     if (is_mysql(error, MYSQL_NO_DEFINER))
         return report(error, HF_ETRANSACTION, "create the definer, and grant it rights on this database", err);
@@ -187,8 +187,6 @@ int hf__sql_error_of_own(const hf__sql_error *error, hf_error *err)
         return report(error, HF_ETRANSACTION, "the transaction is read-only; use a writable one, on the primary", err);
     if (has_state(error, "25P02"))
         return report(error, HF_ETRANSACTION, "the work has ignored the error of a statement", err);
-    if (is_refusal(error, "LK016"))
-        return report(error, HF_ETRANSACTION, "the transaction has ended, and some writes may have committed", err);
     if (is_refusal(error, "LK004") || is_refusal(error, "LK010") || is_missing_savepoint(error) ||
         has_state(error, "25000"))
         return report(error, HF_ETRANSACTION, "the transaction has ended too early", err);

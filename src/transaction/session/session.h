@@ -14,9 +14,6 @@ typedef struct hf__session {
     hf__occupancy *occupancy;  /* on SQLite, while the open transaction is this call's own */
     int64_t        exposed_us; /* since when take-over can end the open transaction, or HF_NEVER_US */
     bool           has_committed;
-
-    struct hf__permission
-        *permissions; /* on MySQL, those that a running work of hf_lock_in() must leave; latest first */
 } hf__session;
 
 /* The second also refuses a connection that is inside a transaction. Call hf__session_end() in any case. */

@@ -1,14 +1,15 @@
--- The scope of a whole transaction. With a lock, clients begin it with holdfast_begin_v2 of signed_guards.sql.
+-- The scope of a whole transaction.
 
 -- The close for holdfast_begin. A witness is a row by which holdfast_confirm can tell that the commit has succeeded.
 CREATE PROCEDURE IF NOT EXISTS holdfast_end(nonce VARBINARY(255), hex_result LONGBLOB, leaves_witness BOOLEAN)
+COMMENT 'revision 01'
 BEGIN
     DECLARE is_same BOOLEAN DEFAULT FALSE;
     DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN CALL holdfast_abort(); RESIGNAL; END;
     DECLARE CONTINUE HANDLER FOR 1305 SET is_same = FALSE;
 
     SET is_same = LEFT(@holdfast_passed, 32) = nonce AND LENGTH(@holdfast_scopes) = 0;
-    SET @holdfast_passed = NULL, @holdfast_answer = NULL;
+    SET @holdfast_passed = NULL, @holdfast_works = NULL, @holdfast_answer = NULL;
     RELEASE SAVEPOINT holdfast_begun;
     IF is_same IS NOT TRUE THEN
         CALL holdfast_refuse('LK010', 'not the transaction that was opened: the work has committed it, rolled it back or shared its connection');
@@ -45,35 +46,64 @@ END
 --
 -- The triggers of protected tables look for a lock in @holdfast_passed, which has the nonce and the stamps. No rollback
 -- resets a variable, so a caller that does not reach holdfast_end must set it to NULL.
+--
+-- It runs with the rights of its caller, because those decide whom take-over may end.
 CREATE PROCEDURE IF NOT EXISTS holdfast_begin(nonce VARBINARY(255), stamps LONGBLOB, hex_key LONGBLOB, digest VARBINARY(255),
                                               span_ms BIGINT, wait_ms BIGINT, raises BOOLEAN)
+SQL SECURITY INVOKER
+COMMENT 'revision 01'
 BEGIN
-    DECLARE began DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
-    DECLARE left_ms BIGINT DEFAULT wait_ms;
+    DECLARE deadline DATETIME(3) DEFAULT UTC_TIMESTAMP(3) + INTERVAL LEAST(wait_ms, 100000000000) * 1000 MICROSECOND;
     DECLARE next_stamp INT DEFAULT 1;
     DECLARE job VARBINARY(2048);
     DECLARE state LONGTEXT CHARACTER SET ascii DEFAULT 'run';
+    -- A refused guard has locked its row without signing it, so nobody could take over if the caller died now.
+    DECLARE EXIT HANDLER FOR 31001, 31002, 31005, 31008 BEGIN ROLLBACK AND NO CHAIN NO RELEASE; START TRANSACTION READ ONLY; RESIGNAL; END;
 
-    SET @holdfast_passed = NULL, @holdfast_answer = NULL;
-    IF (LENGTH(nonce) = 32 AND UNHEX(nonce) IS NOT NULL AND LENGTH(stamps) > 0 AND (stamps <> '-' OR hex_key <> '-')
-        AND (hex_key = '-' OR LENGTH(hex_key) BETWEEN 2 AND 4096 AND LENGTH(UNHEX(hex_key)) * 2 = LENGTH(hex_key))
-        AND (digest = '-' OR LENGTH(digest) BETWEEN 1 AND 128 AND UNHEX(digest) IS NOT NULL)
-        AND span_ms BETWEEN 1 AND 1e14 AND wait_ms >= 0) IS NOT TRUE THEN
-        CALL holdfast_refuse('LK003', 'pass a nonce, stamps or a key of 1 to 2048 bytes, a request, keep_ms from 1 to 10^14, and wait_ms');
-    END IF;
-
-    IF stamps <> '-' THEN
-        REPEAT
-            CALL holdfast_join(SUBSTRING_INDEX(SUBSTR(stamps, next_stamp, 88), ',', 1), left_ms);
-            SET next_stamp = next_stamp + 88; -- after a stamp of 87 characters, and its comma
-            SET left_ms = wait_ms - TIMESTAMPDIFF(MICROSECOND, began, UTC_TIMESTAMP(3)) DIV 1000;
-        UNTIL next_stamp > LENGTH(stamps) END REPEAT;
-    ELSEIF @@autocommit /*M! AND NOT @@in_transaction */ THEN
+    SET @holdfast_passed = NULL, @holdfast_works = NULL, @holdfast_answer = NULL;
+    IF (LENGTH(nonce) = 32 AND UNHEX(nonce) IS NOT NULL AND LENGTH(stamps) > 0 AND LENGTH(hex_key) > 0 AND (stamps <> '-' OR hex_key <> '-')
+        AND wait_ms >= 0) IS NOT TRUE THEN
+        CALL holdfast_refuse('LK003', 'pass a nonce of 32 hexadecimal digits, stamps or a key, and a wait_ms of 0 or more');
+    ELSEIF stamps = '-' AND @@autocommit /*M! AND NOT @@in_transaction */ THEN
         CALL holdfast_need_transaction();
     END IF;
+
+    WHILE stamps <> '-' AND next_stamp <= LENGTH(stamps) DO
+        BEGIN
+            DECLARE mine VARBINARY(88) DEFAULT SUBSTRING_INDEX(SUBSTR(stamps, next_stamp, 88), ',', 1);
+            DECLARE ended, message VARCHAR(255) CHARACTER SET utf8mb4;
+            -- The first wait lasts a second. Its error tells whether take-over is on.
+            DECLARE EXIT HANDLER FOR 1205 BEGIN
+                GET DIAGNOSTICS CONDITION 1 message = RETURNED_SQLSTATE;
+                IF message = '45205' OR @@innodb_rollback_on_timeout THEN
+                    -- A transaction cannot see who blocks it. So this rolls back, and fails with LK008 once the guard is free.
+                    LOOP
+                        ROLLBACK AND NO CHAIN NO RELEASE;
+                        CALL holdfast_end_silent(stamps);
+                        SET ended = COALESCE(ended, @holdfast_ended);
+                        IF @holdfast_ended IS NULL AND UTC_TIMESTAMP(3) >= deadline THEN
+                            SET message = LEFT(CONCAT_WS('; ', 'Lock wait timeout', COALESCE(ended, CONCAT('take-over is on, but ', @holdfast_obstacle))), 128);
+                            START TRANSACTION READ ONLY;
+                            SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1205, MESSAGE_TEXT = message;
+                        END IF;
+                        BEGIN
+                            DECLARE EXIT HANDLER FOR 1205 BEGIN END;
+                            START TRANSACTION READ WRITE;
+                            CALL holdfast_join(mine, 1000);
+                            CALL holdfast_refuse('LK008', LEFT(COALESCE(ended, 'this transaction has waited for another; begin it again'), 112));
+                        END;
+                    END LOOP;
+                ELSEIF UTC_TIMESTAMP(3) >= deadline THEN
+                    RESIGNAL;
+                END IF;
+                CALL holdfast_join(mine, TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(3), deadline) DIV 1000);
+            END;
+            CALL holdfast_join(mine, LEAST(wait_ms, 1000));
+        END;
+        SET next_stamp = next_stamp + 88; -- after a stamp of 87 characters, and its comma
+    END WHILE;
     IF hex_key <> '-' THEN
-        CALL holdfast_mark_name(hex_key, job);
-        CALL holdfast_open_mark(nonce, job, IF(digest = '-', LEFT(X'00', 0), LOWER(CONVERT(digest USING ascii))), span_ms, left_ms, state);
+        CALL holdfast_write_mark(nonce, hex_key, digest, span_ms, TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(3), deadline) DIV 1000, job, state);
     END IF;
 
     SET @holdfast_answer = CONCAT(_ascii'hf1:', CONVERT(nonce USING ascii), _ascii':', state);

@@ -1,58 +1,18 @@
--- Guards without take-over. holdfast_open and holdfast_begin call holdfast_join, and plain SQL may call either guard.
+-- The guard. It writes the name's row, and so locks it until the transaction ends.
 
--- Raises the reason why holdfast_guard could not store a stamp.
-CREATE PROCEDURE IF NOT EXISTS holdfast_refuse_stamp(mine VARBINARY(87))
-BEGIN
-    DECLARE `X''1` INT;
-    DECLARE highest VARBINARY(87);
-    SELECT stamp INTO highest FROM holdfast_guards WHERE name = SUBSTR(mine, 5, 32) FOR UPDATE;
-    IF highest > mine AND SUBSTR(highest, 58, 13) < SUBSTR(mine, 58, 13) THEN
-        CALL holdfast_refuse('LK002', CONCAT('fences fell: if the store is restored or new, set epoch=',
-            SUBSTR(highest, 38, 3) + 1, ' or more in its URL; see docs/operation/restore.md'));
-    ELSEIF highest > mine THEN
-        CALL holdfast_refuse('LK001', 'stale: a later holder of the lock has been here; acquire it again and start over');
-    ELSEIF highest < mine AND UNIX_TIMESTAMP() - SUBSTR(mine, 58, 10) NOT BETWEEN -86400 AND 604799 THEN
-        CALL holdfast_refuse('LK005', 'the grant is over 7 days old, or the clocks differ by over a day; acquire the lock again');
-    END IF;
-    CALL holdfast_refuse('LK008', 'this transaction has read before its guard, and may have missed a write; retry with the guard first');
-END
-----
--- Writes the name's row, and so locks it until the transaction ends. An error does not end a MySQL transaction. So
--- the handler does, and begins one in which a caller that ignores the error cannot write.
-CREATE PROCEDURE IF NOT EXISTS holdfast_guard(mine VARCHAR(255) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin)
-BEGIN
-    DECLARE digest VARBINARY(128) DEFAULT SUBSTR(mine, 5, 32);
-    DECLARE seen BIGINT;
-    DECLARE EXIT HANDLER FOR 31004 RESIGNAL;
-    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; START TRANSACTION READ ONLY; RESIGNAL; END;
-
-    IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
-        CALL holdfast_need_transaction();
-    END IF;
-    IF (LENGTH(mine) = 87 AND mine REGEXP '^hs1-[0-9a-f]{32}-(?!0{19})[0-9]{19}-[0-9]{13}-[0-9a-f]{16}') IS NOT TRUE THEN
-        CALL holdfast_refuse('LK003', 'not a stamp: pass the text of hf_stamp(), lock.stamp or HOLDFAST_STAMP');
-    END IF;
-
-    -- This locks the row and leaves it unchanged. FOR UPDATE would lock the gap of a missing row, and so other names.
-    INSERT INTO holdfast_guards VALUES (digest, '', 0, 0) ON DUPLICATE KEY UPDATE uses = uses;
-    -- The SELECT reads the transaction's snapshot. The UPDATE reads the newest row.
-    SELECT uses INTO seen FROM holdfast_guards WHERE name = digest;
-    UPDATE holdfast_guards SET stamp = mine, used_s = UNIX_TIMESTAMP(), uses = uses + 1
-    WHERE name = digest AND uses = seen
-      AND (stamp = mine OR stamp < mine AND UNIX_TIMESTAMP() - SUBSTR(mine, 58, 10) BETWEEN -86400 AND 604799);
-    IF ROW_COUNT() <> 1 THEN
-        CALL holdfast_refuse_stamp(mine);
-    END IF;
-END
-----
--- Like holdfast_guard, but a refusal leaves the transaction open. It waits at most wait_ms for another transaction,
--- rounded up to whole seconds. MySQL's shortest wait is one, and MariaDB's none.
+-- A refusal leaves the transaction open. It waits at most wait_ms for another transaction, rounded up to whole seconds.
+-- MySQL's shortest wait is one, and MariaDB's none.
+--
+-- It signs the row with its connection, so that take-over can find the holder. The signature is in `uses`: from the
+-- highest bit down, 5 bits count the signatures, 32 are the connection, and 26 count the guards. The server's name is
+-- mixed in, so that a row which is being replicated names no connection here.
 CREATE PROCEDURE IF NOT EXISTS holdfast_join(mine VARCHAR(255) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin, wait_ms BIGINT)
+COMMENT 'revision 01'
 BEGIN
     DECLARE digest VARBINARY(128) DEFAULT SUBSTR(mine, 5, 32);
     DECLARE own_wait BIGINT DEFAULT @@innodb_lock_wait_timeout;
-    DECLARE wait_s BIGINT DEFAULT LEAST(GREATEST(CEIL(COALESCE(wait_ms, 0) / 1000), 1 /*M! - 1 */), 100000000);
     DECLARE seen BIGINT;
+    DECLARE EXIT HANDLER FOR 1205 BEGIN SET innodb_lock_wait_timeout = own_wait; CALL holdfast_refuse_timeout(); END;
     DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN SET innodb_lock_wait_timeout = own_wait; RESIGNAL; END;
 
     IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
@@ -62,14 +22,40 @@ BEGIN
         CALL holdfast_refuse('LK003', 'not a stamp: pass the text of hf_stamp(), lock.stamp or HOLDFAST_STAMP');
     END IF;
 
-    SET innodb_lock_wait_timeout = wait_s;
-    INSERT INTO holdfast_guards VALUES (digest, '', 0, 0) ON DUPLICATE KEY UPDATE uses = uses;
+    -- This locks the row and leaves it unchanged. FOR UPDATE would lock the gap of a missing row, and so other names.
+    SET innodb_lock_wait_timeout = CAST(LEAST(GREATEST(CEIL(COALESCE(wait_ms, 0) / 1000), 1 /*M! - 1 */), 100000000) AS UNSIGNED);
+    INSERT INTO holdfast_guards VALUES (digest, LEFT(X'00', 0), 0, 0) ON DUPLICATE KEY UPDATE uses = uses;
     SET innodb_lock_wait_timeout = own_wait;
+    -- The SELECT reads the transaction's snapshot. The UPDATE reads the newest row.
     SELECT uses INTO seen FROM holdfast_guards WHERE name = digest;
-    UPDATE holdfast_guards SET stamp = mine, used_s = UNIX_TIMESTAMP(), uses = uses + 1
+    UPDATE holdfast_guards
+    SET stamp = mine, used_s = UNIX_TIMESTAMP(),
+        uses = (((uses >> 58) + 1) MOD 31) << 58 | ((CONNECTION_ID() ^ CRC32(CONCAT(@@hostname, @@port))) & 4294967295) << 26 | ((uses + 1) & 33554431)
     WHERE name = digest AND uses = seen
       AND (stamp = mine OR stamp < mine AND UNIX_TIMESTAMP() - SUBSTR(mine, 58, 10) BETWEEN -86400 AND 604799);
     IF ROW_COUNT() <> 1 THEN
-        CALL holdfast_refuse_stamp(mine);
+        BEGIN
+            DECLARE own, highest VARBINARY(87) DEFAULT mine;
+            SELECT stamp INTO highest FROM holdfast_guards WHERE name = digest FOR UPDATE;
+            IF highest > own AND SUBSTR(highest, 58, 13) < SUBSTR(own, 58, 13) THEN
+                CALL holdfast_refuse('LK002', CONCAT('fences fell: if the store is restored or new, set epoch=',
+                    SUBSTR(highest, 38, 3) + 1, ' or more in its URL; see docs/operation/restore.md'));
+            ELSEIF highest > own THEN
+                CALL holdfast_refuse('LK001', 'stale: a later holder of the lock has been here; acquire it again and start over');
+            ELSEIF highest < own AND UNIX_TIMESTAMP() - SUBSTR(own, 58, 10) NOT BETWEEN -86400 AND 604799 THEN
+                CALL holdfast_refuse('LK005', 'the grant is over 7 days old, or the clocks differ by over a day; acquire the lock again');
+            END IF;
+            CALL holdfast_refuse('LK008', 'this transaction has read before its guard, and may have missed a write; retry with the guard first');
+        END;
     END IF;
+END
+----
+-- The same for the first statement of a transaction. After a refusal, a caller that ignores the error cannot write.
+CREATE PROCEDURE IF NOT EXISTS holdfast_guard(mine VARCHAR(255) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin)
+COMMENT 'revision 01'
+BEGIN
+    DECLARE EXIT HANDLER FOR 31004 RESIGNAL;
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK AND NO CHAIN NO RELEASE; START TRANSACTION READ ONLY; RESIGNAL; END;
+
+    CALL holdfast_join(mine, 1000 * @@innodb_lock_wait_timeout);
 END

@@ -1,35 +1,36 @@
--- The mark of a key, for each procedure that opens a scope.
+-- The mark of a key, for holdfast_open and holdfast_begin.
 
--- The name of a key's mark. A key that is not UTF-8, or has a NUL, is replaced by its digest, as on PostgreSQL. But
--- holdfast_once accepts a NUL, and a mark that it has written counts.
-CREATE PROCEDURE IF NOT EXISTS holdfast_mark_name(hex_key TEXT CHARACTER SET ascii, OUT job VARBINARY(2048))
+-- Writes an open mark and gives 'run', or describes the mark that is there. The request of an open mark begins with
+-- '#holdfast-open-' and the nonce. `job` is the mark's name. For a key that is not UTF-8, or has a NUL, that is its digest,
+-- as on PostgreSQL, unless a stored mark has the key itself.
+CREATE PROCEDURE IF NOT EXISTS holdfast_write_mark(nonce CHAR(32) CHARACTER SET ascii, hex_key LONGBLOB, digest LONGBLOB, span_ms BIGINT,
+                                                   wait_ms BIGINT, OUT job VARBINARY(2048), OUT state LONGTEXT CHARACTER SET ascii)
 BEGIN
+    DECLARE called_at DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
+    DECLARE own_wait BIGINT DEFAULT @@innodb_lock_wait_timeout;
+    DECLARE open_request VARBINARY(255);
     DECLARE is_plain BOOLEAN DEFAULT FALSE;
-    DECLARE CONTINUE HANDLER FOR 1300, 1366, 1977, 3854 BEGIN END; -- the servers' errors for bytes that are not UTF-8
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN SET innodb_lock_wait_timeout = own_wait; RESIGNAL; END;
 
-    SET job = UNHEX(hex_key);
-    SET is_plain = CAST(CONVERT(CONVERT(CONVERT(job USING utf8mb4) USING utf32) USING utf8mb4) AS BINARY) <=> job;
+    IF (LENGTH(hex_key) BETWEEN 2 AND 4096 AND LENGTH(UNHEX(hex_key)) * 2 = LENGTH(hex_key) AND span_ms BETWEEN 1 AND 1e14
+        AND (digest = '-' OR LENGTH(digest) BETWEEN 1 AND 128 AND UNHEX(digest) IS NOT NULL)) IS NOT TRUE THEN
+        CALL holdfast_refuse('LK003', 'pass a key of 1 to 2048 bytes and a request, both in hexadecimal, and keep_ms from 1 to 10^14');
+    END IF;
+    -- In the UPDATE itself, this mix of character sets would stop a replica that replays statements.
+    SET job = UNHEX(hex_key), digest = IF(digest = '-', LEFT(X'00', 0), LOWER(CONVERT(digest USING ascii))),
+        open_request = CONCAT(_ascii'#holdfast-open-', nonce, digest);
+    BEGIN
+        DECLARE CONTINUE HANDLER FOR 1300, 1366, 1977, 3854 BEGIN END; -- the servers' errors for bytes that are not UTF-8
+        SET is_plain = CAST(CONVERT(CONVERT(CONVERT(job USING utf8mb4) USING utf32) USING utf8mb4) AS BINARY) <=> job;
+    END;
     IF is_plain AND LOCATE(X'00', job) THEN
         SELECT COUNT(*) INTO is_plain FROM holdfast_done WHERE name = job;
     END IF;
     IF is_plain IS NOT TRUE THEN
         SET job = CONCAT(_ascii'#holdfast-sha256-', CONVERT(SHA2(job, 256) USING ascii));
     END IF;
-END
-----
--- Writes an open mark and gives 'run', or describes the mark that is there. The request of an open mark begins with
--- '#holdfast-open-' and the nonce, so holdfast_once and holdfast_try_once take it for a mismatch, and never for done.
-CREATE PROCEDURE IF NOT EXISTS holdfast_open_mark(nonce CHAR(32) CHARACTER SET ascii, job VARBINARY(2048), digest VARBINARY(128),
-                                                  span_ms BIGINT, wait_ms BIGINT, OUT state LONGTEXT CHARACTER SET ascii)
-BEGIN
-    DECLARE called_at DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
-    -- In the UPDATE itself, this mix of character sets would stop a replica that replays statements.
-    DECLARE open_request VARBINARY(255) DEFAULT CONCAT(_ascii'#holdfast-open-', nonce, digest);
-    DECLARE own_wait BIGINT DEFAULT @@innodb_lock_wait_timeout;
-    DECLARE wait_s BIGINT DEFAULT LEAST(GREATEST(CEIL(wait_ms / 1000), 1 /*M! - 1 */), 100000000);
-    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN SET innodb_lock_wait_timeout = own_wait; RESIGNAL; END;
 
-    SET innodb_lock_wait_timeout = wait_s;
+    SET innodb_lock_wait_timeout = CAST(LEAST(GREATEST(CEIL(wait_ms / 1000), 1 /*M! - 1 */), 100000000) AS UNSIGNED);
     INSERT INTO holdfast_done VALUES (job, LEFT(X'00', 0), NULL, 0, called_at) ON DUPLICATE KEY UPDATE keep_ms = keep_ms;
     SET innodb_lock_wait_timeout = own_wait;
     UPDATE holdfast_done

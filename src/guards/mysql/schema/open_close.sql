@@ -29,71 +29,66 @@ BEGIN
     END IF;
 END
 ----
--- Ends the innermost scope by this verb of holdfast_savepoint. It fails if that is another scope, or has no savepoint left.
-CREATE PROCEDURE IF NOT EXISTS holdfast_end_scope(verb VARCHAR(7) CHARACTER SET ascii, nonce LONGTEXT CHARACTER SET ascii,
-                                                  hex_key LONGTEXT CHARACTER SET ascii)
-BEGIN
-    DECLARE slot INT DEFAULT ASCII(@holdfast_scopes) MOD 8;
-    DECLARE scope VARBINARY(64) DEFAULT CONVERT(SHA2(CONCAT(nonce, hex_key), 256) USING ascii);
-    DECLARE is_same BOOLEAN DEFAULT (SUBSTR(@holdfast_scopes, 2, 64) = scope) IS TRUE;
-    DECLARE CONTINUE HANDLER FOR 1305 SET is_same = FALSE;
-
-    IF is_same THEN
-        SET @holdfast_scopes = SUBSTR(@holdfast_scopes, 66);
-        CALL holdfast_savepoint(verb, slot);
-    END IF;
-    IF NOT is_same THEN
-        CALL holdfast_refuse('LK010', 'not the transaction that was opened: the work has committed it, rolled it back or shared its connection');
-    END IF;
-END
-----
 -- Proves that this is still the transaction of holdfast_open, and its innermost scope, and completes the mark. '-'
 -- stands for no result, which is stored as its tag.
 CREATE PROCEDURE IF NOT EXISTS holdfast_close(nonce LONGTEXT CHARACTER SET ascii, hex_key LONGTEXT CHARACTER SET ascii,
                                               hex_result LONGTEXT CHARACTER SET ascii)
+COMMENT 'revision 01'
 BEGIN
+    DECLARE flags INT DEFAULT ASCII(@holdfast_scopes);
+    DECLARE undoes BOOLEAN DEFAULT hex_result <=> '#holdfast-undo';
+    DECLARE is_same BOOLEAN DEFAULT SUBSTR(@holdfast_scopes, 2, 64) <=> CAST(CONVERT(SHA2(CONCAT(nonce, hex_key), 256) USING ascii) AS BINARY) AND flags;
     DECLARE prefix VARBINARY(255) DEFAULT CONCAT(_ascii'#holdfast-open-', LEFT(nonce, 32));
     DECLARE job VARBINARY(2048);
     DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN CALL holdfast_abort(); RESIGNAL; END;
+    DECLARE CONTINUE HANDLER FOR 1305 SET is_same = FALSE;
 
     SET @holdfast_answer = NULL;
-    CALL holdfast_end_scope('release', nonce, hex_key);
-    IF hex_key <> '-' THEN
+    IF is_same THEN
+        SET @holdfast_scopes = SUBSTR(@holdfast_scopes, 66);
+        IF flags & 8 THEN
+            SET is_same = NOT undoes /*M! AND @@in_transaction */; -- the open mark is the rest of the proof
+        ELSE
+            CALL holdfast_savepoint(IF(undoes, 'undo', 'release'), flags MOD 8);
+        END IF;
+    END IF;
+    IF is_same IS NOT TRUE THEN
+        CALL holdfast_refuse('LK010', 'not the transaction that was opened: the work has committed it, rolled it back or shared its connection');
+    END IF;
+    IF hex_key <> '-' AND NOT undoes THEN
         IF hex_result = '-' THEN
             SET hex_result = CONCAT('1e', HEX(_ascii'holdfast:bytes'), '0a');
         ELSEIF (LENGTH(hex_result) > 0 AND LENGTH(UNHEX(hex_result)) * 2 = LENGTH(hex_result)) IS NOT TRUE THEN
             CALL holdfast_refuse('LK003', 'pass the result in hexadecimal, or - for none');
         END IF;
-        CALL holdfast_mark_name(hex_key, job);
+        SET job = IF(flags & 64, CONCAT(_binary'#holdfast-sha256-', CONVERT(SHA2(UNHEX(hex_key), 256) USING ascii)), UNHEX(hex_key));
         UPDATE holdfast_done
-        SET request = SUBSTR(request, LENGTH(prefix) + 1), result = UNHEX(hex_result),
-            expires_at = UTC_TIMESTAMP(3) + INTERVAL keep_ms * 1000 MICROSECOND
-        WHERE name = job AND LEFT(request, LENGTH(prefix)) = prefix;
+        SET request = SUBSTR(request, 48), result = UNHEX(hex_result), expires_at = UTC_TIMESTAMP(3) + INTERVAL keep_ms * 1000 MICROSECOND
+        WHERE name = job AND LEFT(request, 47) = prefix;
         IF ROW_COUNT() <> 1 THEN
             CALL holdfast_refuse('LK010', 'the work has changed or deleted its own mark; roll back');
         END IF;
     END IF;
-    SET @holdfast_answer = CONCAT(_ascii'hf1:', nonce, _ascii':closed');
+    SET @holdfast_answer = IF(undoes, NULL, CONCAT(_ascii'hf1:', nonce, _ascii':closed'));
 END
 ----
 -- Rolls the work and the mark of a scope back, in a transaction that goes on. It fails if more than that was lost, as
 -- after a deadlock, or if the work has committed.
 CREATE PROCEDURE IF NOT EXISTS holdfast_undo(nonce LONGTEXT CHARACTER SET ascii, hex_key LONGTEXT CHARACTER SET ascii)
+COMMENT 'revision 01'
 BEGIN
-    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN CALL holdfast_abort(); RESIGNAL; END;
-
-    CALL holdfast_end_scope('undo', nonce, hex_key);
+    CALL holdfast_close(nonce, hex_key, '#holdfast-undo');
 END
 ----
 -- Guards the stamps, in the given order, and opens the key's mark; '-' stands for none. It sets @holdfast_answer to
--- 'hf1:NONCE:' and a state of holdfast_open_mark. Only 'run' opens a scope, which holdfast_close must close before the
+-- 'hf1:NONCE:' and a state of holdfast_write_mark. Only 'run' opens a scope, which holdfast_close must close before the
 -- commit. A refusal leaves the transaction as it was.
 --
--- @holdfast_scopes lists the open scopes, innermost first. Each has one digit for its savepoint's slot, and 64 of a hash.
---
--- It is created after the procedures that end a scope, so that a program which runs during an upgrade can end its own.
+-- @holdfast_scopes lists the open scopes, innermost first. Each has one byte of flags, and 64 digits of a hash. The low three
+-- bits are its savepoint's slot. 8 means that it has no savepoint, and 64 that its mark is named by the key's digest.
 CREATE PROCEDURE IF NOT EXISTS holdfast_open(nonce LONGTEXT CHARACTER SET ascii, stamps LONGTEXT CHARACTER SET utf8mb4 COLLATE utf8mb4_bin,
     hex_key LONGTEXT CHARACTER SET ascii, digest LONGTEXT CHARACTER SET ascii, span_ms BIGINT, wait_ms BIGINT)
+COMMENT 'revision 01'
 BEGIN
     DECLARE began DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
     DECLARE slot INT DEFAULT (COALESCE(ASCII(@holdfast_scopes), 0) + 1) MOD 8;
@@ -105,25 +100,29 @@ BEGIN
     IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
         CALL holdfast_need_transaction();
     END IF;
-    IF (LENGTH(nonce) = 32 AND UNHEX(nonce) IS NOT NULL AND LENGTH(stamps) > 0 AND (stamps <> '-' OR hex_key <> '-')
-        AND (hex_key = '-' OR LENGTH(hex_key) BETWEEN 2 AND 4096 AND LENGTH(UNHEX(hex_key)) * 2 = LENGTH(hex_key))
-        AND (digest = '-' OR LENGTH(digest) BETWEEN 1 AND 128 AND UNHEX(digest) IS NOT NULL)
-        AND span_ms BETWEEN 1 AND 1e14 AND wait_ms >= 0) IS NOT TRUE THEN
-        CALL holdfast_refuse('LK003', 'pass a nonce, stamps or a key of 1 to 2048 bytes, a request, keep_ms from 1 to 10^14, and wait_ms');
+    IF (LENGTH(nonce) = 32 AND UNHEX(nonce) IS NOT NULL AND LENGTH(stamps) > 0 AND LENGTH(hex_key) > 0 AND (stamps <> '-' OR hex_key <> '-')
+        AND wait_ms >= 0) IS NOT TRUE THEN
+        CALL holdfast_refuse('LK003', 'pass a nonce of 32 hexadecimal digits, stamps or a key, and a wait_ms of 0 or more');
     END IF;
 
-    CALL holdfast_savepoint('set', slot);
+    BEGIN
+        -- MariaDB refuses savepoints after a read of an Aria table.
+        DECLARE EXIT HANDLER FOR 1178 IF hex_key = '-' THEN RESIGNAL; ELSE SET slot = slot + 8; END IF;
+        CALL holdfast_savepoint('set', slot);
+    END;
     BEGIN
         DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN
-            BEGIN
-                -- A deadlock has ended the transaction, or a timeout on a server that rolls back after one.
-                DECLARE CONTINUE HANDLER FOR 1305 BEGIN
-                    IF @@innodb_rollback_on_timeout THEN
-                        CALL holdfast_refuse('LK008', 'the server has rolled this transaction back while it waited for another; retry it');
-                    END IF;
+            IF slot < 8 THEN
+                BEGIN
+                    -- A deadlock has ended the transaction, or a timeout on a server that rolls back after one.
+                    DECLARE CONTINUE HANDLER FOR 1305 BEGIN
+                        IF @@innodb_rollback_on_timeout THEN
+                            CALL holdfast_refuse('LK008', 'the server has rolled this transaction back while it waited for another; retry it');
+                        END IF;
+                    END;
+                    CALL holdfast_savepoint('undo', slot);
                 END;
-                CALL holdfast_savepoint('undo', slot);
-            END;
+            END IF;
             RESIGNAL;
         END;
         WHILE stamps <> '-' AND LENGTH(stamps) > 0 DO
@@ -132,15 +131,14 @@ BEGIN
             SET left_ms = wait_ms - TIMESTAMPDIFF(MICROSECOND, began, UTC_TIMESTAMP(3)) DIV 1000;
         END WHILE;
         IF hex_key <> '-' THEN
-            CALL holdfast_mark_name(hex_key, job);
-            CALL holdfast_open_mark(nonce, job, IF(digest = '-', LEFT(X'00', 0), LOWER(digest)), span_ms, left_ms, state);
+            CALL holdfast_write_mark(nonce, hex_key, digest, span_ms, left_ms, job, state);
         END IF;
     END;
 
     IF state = 'run' THEN
-        SET @holdfast_scopes = LEFT(CONCAT_WS(LEFT(X'00', 0), CHAR(48 + slot), CONVERT(SHA2(CONCAT(nonce, hex_key), 256) USING ascii),
-                                              @holdfast_scopes), 8 * 65);
-    ELSE
+        SET @holdfast_scopes = LEFT(CONCAT_WS(LEFT(X'00', 0), CHAR(IF(hex_key <> '-' AND job <> UNHEX(hex_key), 64, 48) + slot),
+                                              CONVERT(SHA2(CONCAT(nonce, hex_key), 256) USING ascii), @holdfast_scopes), 8 * 65);
+    ELSEIF slot < 8 THEN
         CALL holdfast_savepoint('release', slot);
     END IF;
     SET @holdfast_answer = CONCAT(_ascii'hf1:', nonce, _ascii':', state);

@@ -1,8 +1,8 @@
 -- Finds old rows without locks, and deletes them by key. It passes over rows that are in use, because during a wait it
 -- would keep the other rows and gaps of its batch locked. A DELETE cannot do that by itself.
 CREATE PROCEDURE IF NOT EXISTS holdfast_prune()
+COMMENT 'revision 01'
 BEGIN
-    DECLARE `X''1` INT;
     DECLARE unused_since BIGINT DEFAULT UNIX_TIMESTAMP() - 8 * 86400;
     DECLARE own_wait BIGINT DEFAULT @@innodb_lock_wait_timeout;
     DECLARE batch_ends DATETIME(3);

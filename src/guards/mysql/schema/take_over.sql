@@ -7,18 +7,23 @@ BEGIN
     SELECT COALESCE(MAX(seconds), 0) INTO silence_s FROM holdfast_take_over;
 END
 ----
--- Whether the table of take-over exists. Unlike holdfast_silence, it reads no row, and so does not fix the transaction's snapshot.
-CREATE PROCEDURE IF NOT EXISTS holdfast_takes_over(OUT is_on BOOLEAN)
+-- Raises the error for a wait that has ended. It reads no row, and so does not fix the transaction's snapshot.
+CREATE PROCEDURE IF NOT EXISTS holdfast_refuse_timeout()
 BEGIN
-    DECLARE EXIT HANDLER FOR 1142, 1146 SET is_on = FALSE;
-    SELECT COUNT(*) = 0 INTO is_on FROM holdfast_take_over WHERE FALSE;
+    DECLARE is_on BOOLEAN;
+    DECLARE EXIT HANDLER FOR 1142, 1146
+        SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1205, MESSAGE_TEXT = 'Lock wait timeout exceeded; another transaction has the lock';
+
+    SELECT COUNT(*) INTO is_on FROM holdfast_take_over WHERE FALSE;
+    SIGNAL SQLSTATE '45205' SET MYSQL_ERRNO = 1205, MESSAGE_TEXT =
+        'Lock wait timeout exceeded; take-over is on, but needs CALL holdfast_end_silent(...) outside this transaction';
 END
 ----
 -- Lets a later holder end a transaction that has been silent for this many seconds. 0 turns that off.
 CREATE PROCEDURE IF NOT EXISTS holdfast_take_over(silence_s DOUBLE)
 SQL SECURITY INVOKER
+COMMENT 'revision 01'
 BEGIN
-    DECLARE `X''` INT;
     DECLARE present_s INT;
     DECLARE own_wait BIGINT DEFAULT @@lock_wait_timeout;
     DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN SET lock_wait_timeout = own_wait; RESIGNAL; END;
@@ -48,51 +53,47 @@ BEGIN
     END IF;
 END
 ----
--- The connection whose open transaction has signed this name's row with a lower fence, or NULL. It reads the committed
--- row twice, because a commit between two reads would look like an open transaction.
-CREATE PROCEDURE IF NOT EXISTS holdfast_earlier_holder(mine VARBINARY(87), OUT blocker BIGINT)
-BEGIN
-    DECLARE digest VARBINARY(32) DEFAULT SUBSTR(mine, 5, 32);
-    DECLARE first_read, pending, second_read BIGINT;
-
-    SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
-    START TRANSACTION;
-    SELECT COALESCE(MAX(uses), 0) INTO first_read FROM holdfast_guards WHERE name = digest;
-    ROLLBACK AND NO CHAIN NO RELEASE;
-    SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED;
-    START TRANSACTION;
-    SELECT MAX(uses) INTO pending FROM holdfast_guards WHERE name = digest AND LEFT(stamp, 56) < LEFT(mine, 56);
-    ROLLBACK AND NO CHAIN NO RELEASE;
-    SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
-    START TRANSACTION;
-    SELECT COALESCE(MAX(uses), 0) INTO second_read FROM holdfast_guards WHERE name = digest;
-    ROLLBACK AND NO CHAIN NO RELEASE;
-    SET blocker = IF(first_read = second_read AND (pending >> 58) <> (first_read >> 58),
-                     ((pending >> 26) ^ CRC32(CONCAT(@@hostname, @@port))) & 4294967295, NULL);
-END
-----
--- Ends the silent transactions of earlier holders of these stamps, with the rights of its caller. @holdfast_ended then
--- says what it has ended, or is NULL. @holdfast_obstacle says why it has spared a transaction.
-CREATE PROCEDURE IF NOT EXISTS holdfast_end_silent(stamps LONGBLOB)
+-- Ends silent holders, with the rights of its caller. For a stamp in the list, those are the holders with a lower fence. For
+-- a digest, it is the holder of that transaction lock. @holdfast_ended then says what it has ended, or is NULL, and
+-- @holdfast_obstacle says why it has spared a transaction. If take-over is off, both are NULL.
+CREATE PROCEDURE IF NOT EXISTS holdfast_end_silent(wanted LONGBLOB)
 SQL SECURITY INVOKER
+COMMENT 'revision 01'
 BEGIN
-    DECLARE next_stamp INT DEFAULT 1;
-    DECLARE silence_s, silent_s, blocker BIGINT;
+    DECLARE width INT DEFAULT IF(LEFT(wanted, 4) = 'hs1-', 88, 33);
+    DECLARE next_item INT DEFAULT 1;
+    DECLARE digest VARBINARY(32);
+    DECLARE silence_s, silent_s, first_read, pending, second_read, blocker BIGINT;
     DECLARE address VARCHAR(40) CHARACTER SET utf8mb4;
     DECLARE EXIT HANDLER FOR 1568 CALL holdfast_refuse('LK003', 'call holdfast_end_silent outside a transaction');
 
-    IF (LENGTH(stamps) MOD 88 = 87 AND LEFT(stamps, 4) = 'hs1-') IS NOT TRUE THEN
-        CALL holdfast_refuse('LK003', 'not a stamp: pass the text of hf_stamp(), lock.stamp or HOLDFAST_STAMP');
+    IF ((LENGTH(wanted) + 1) MOD width = 0) IS NOT TRUE THEN
+        CALL holdfast_refuse('LK003', 'not a stamp: pass stamps, or the digests of transaction locks, with commas between them');
     END IF;
     SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
     START TRANSACTION;
     CALL holdfast_silence(silence_s);
     ROLLBACK AND NO CHAIN NO RELEASE;
-    SET @holdfast_ended = NULL, @holdfast_obstacle = 'it has found no earlier holder that has signed its guard';
-    WHILE silence_s > 0 AND next_stamp < LENGTH(stamps) DO
-        CALL holdfast_earlier_holder(SUBSTR(stamps, next_stamp, 87), blocker);
-        SET next_stamp = next_stamp + 88;
-        IF blocker IS NOT NULL THEN
+    SET @holdfast_ended = NULL, @holdfast_obstacle = IF(silence_s = 0, NULL, IF(width = 88,
+        'it has found no earlier holder that has signed its guard', 'the holder has the name from a store, or from a call that failed or was undone'));
+    WHILE silence_s > 0 AND next_item < LENGTH(wanted) DO
+        -- It reads the committed row twice, because a commit between two reads would look like an open transaction.
+        SET digest = SUBSTR(wanted, next_item + IF(width = 88, 4, 0), 32);
+        SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+        START TRANSACTION;
+        SELECT COALESCE(MAX(uses), 0) INTO first_read FROM holdfast_guards WHERE name = digest;
+        ROLLBACK AND NO CHAIN NO RELEASE;
+        SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED;
+        START TRANSACTION;
+        SELECT MAX(uses) INTO pending FROM holdfast_guards WHERE name = digest AND IF(width = 88,
+            LEFT(stamp, 56) < SUBSTR(wanted, next_item, 56) AND uses >> 58 <> first_read >> 58,
+            LENGTH(stamp) = 0 OR SUBSTR(stamp, 72) = _binary'ffffffffffffffff');
+        ROLLBACK AND NO CHAIN NO RELEASE;
+        SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+        START TRANSACTION;
+        SELECT COALESCE(MAX(uses), 0) INTO second_read FROM holdfast_guards WHERE name = digest;
+        SET blocker = ((pending >> 26) ^ CRC32(CONCAT(@@hostname, @@port))) & 4294967295, next_item = next_item + width;
+        IF first_read = second_read AND pending <> first_read THEN
             BEGIN
                 DECLARE EXIT HANDLER FOR 1094 BEGIN END; -- it has just ended
                 DECLARE EXIT HANDLER FOR NOT FOUND, 1095, 1227
@@ -107,12 +108,13 @@ BEGIN
                 END IF;
                 IF silent_s > silence_s THEN -- the clock counts whole seconds
                     KILL CONNECTION blocker;
-                    SET @holdfast_ended = CONCAT('take-over has ended connection ', blocker, ' (', address, '), an earlier holder that was silent for ', silent_s, ' s');
+                    SET @holdfast_ended = CONCAT('take-over has ended connection ', blocker, ' (', address, '), ',
+                                                 IF(width = 88, 'an earlier', 'a'), ' holder that was silent for ', silent_s, ' s');
                 ELSE
                     SET @holdfast_obstacle = CONCAT('connection ', blocker, ' has not yet been silent for ', silence_s, ' s');
                 END IF;
             END;
-            ROLLBACK AND NO CHAIN NO RELEASE;
         END IF;
+        ROLLBACK AND NO CHAIN NO RELEASE;
     END WHILE;
 END

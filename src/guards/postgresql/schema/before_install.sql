@@ -3,7 +3,7 @@
 -- One query, so that it sees all or nothing of another installer's work.
 SELECT ARRAY(SELECT unnest('{holdfast_done,holdfast_guards}'::name[]) AS name
              EXCEPT SELECT relname FROM pg_class WHERE relnamespace = here ORDER BY name),
-       EXISTS (SELECT FROM pg_proc WHERE proname = 'holdfast_once' AND pronamespace = here),
+       EXISTS (SELECT FROM pg_proc WHERE proname = 'holdfast_guard' AND pronamespace = here),
        EXISTS (SELECT FROM pg_class WHERE relname = 'holdfast_afresh' AND relnamespace = here),
        (SELECT regexp_match(obj_description(oid, 'pg_proc'), '^revision ([0-9]+), digest (.+)$')
         FROM pg_proc WHERE proname = 'holdfast_schema_digest' AND pronamespace = here)

@@ -5,11 +5,13 @@ BEGIN
     RAISE USING ERRCODE = replace(code, 'LK008', '40001'), MESSAGE = 'holdfast ' || code || ': ' || reason;
 END $$;
 
--- The SET clause of the calling function restores the session's own timeout, in which 0 means for ever.
-CREATE OR REPLACE FUNCTION holdfast_limit_wait(wait_ms bigint) RETURNS text LANGUAGE sql AS $$
-    SELECT set_config('lock_timeout', least(greatest(wait_ms, 1), 2147483647)::text, true)
-$$;
-
 CREATE OR REPLACE FUNCTION holdfast_ms_since(began timestamptz) RETURNS bigint LANGUAGE sql AS $$
     SELECT (1000 * date_part('epoch', clock_timestamp() - began))::bigint
+$$;
+
+-- The SET clause of the calling function restores the session's own timeout, in which 0 means for ever. The wait ends
+-- before statement_timeout does, because that error looks like a cancellation.
+CREATE OR REPLACE FUNCTION holdfast_limit_wait(wait_ms bigint) RETURNS text LANGUAGE sql AS $$
+    SELECT set_config('lock_timeout', greatest(least(greatest(wait_ms, 1), 2147483647, CASE WHEN current_setting('statement_timeout') <> '0' THEN
+        (900 * date_part('epoch', current_setting('statement_timeout')::interval))::bigint - holdfast_ms_since(statement_timestamp()) END), 1)::text, true)
 $$;

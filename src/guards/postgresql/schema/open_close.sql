@@ -16,7 +16,7 @@ BEGIN
 END $$;
 
 -- Writes an open mark and returns 'run', or describes the mark that is there. The request of an open mark begins with
--- '#holdfast-open-' and the nonce, so holdfast_once and holdfast_try_once take it for a mismatch, and never for done.
+-- '#holdfast-open-' and the nonce.
 CREATE OR REPLACE FUNCTION holdfast_open_mark(nonce text, job text, digest text, keep_ms bigint, wait_ms bigint) RETURNS text
 LANGUAGE plpgsql SET lock_timeout = 0 SET enable_seqscan = off AS $$
 DECLARE

@@ -67,3 +67,21 @@ BEGIN
     END IF;
     PERFORM holdfast_lock('#holdfast-digests:' || digests, wait_ms);
 END $$;
+
+-- The lock around a client's work. The setting holdfast.works lists the tags. It is local, so it ends with the transaction,
+-- and with a rollback to an earlier savepoint.
+CREATE OR REPLACE FUNCTION holdfast_begin_work(tag text, digests text, wait_ms bigint) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+    PERFORM holdfast_lock('#holdfast-digests:' || digests, wait_ms),
+            set_config('holdfast.works', concat(current_setting('holdfast.works', true), '[', tag, ']'), true);
+END $$;
+
+CREATE OR REPLACE FUNCTION holdfast_end_work(tag text) RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+    works text := current_setting('holdfast.works', true);
+BEGIN
+    IF (strpos(works, '[' || tag || ']') > 0) IS NOT TRUE THEN
+        PERFORM holdfast_refuse('LK010', 'the work has lost the lock by a commit or a rollback; its writes may have committed');
+    END IF;
+    works := set_config('holdfast.works', replace(works, '[' || tag || ']', ''), true);
+END $$;
