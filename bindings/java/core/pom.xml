@@ -79,6 +79,7 @@
           <include>mysql/schema.sql</include>
           <include>*/schema/*.sql</include>
           <include>mysql/existing.sql</include>
+          <include>mysql/replace.sql</include>
           <include>mysql/too_old.sql</include>
         </includes>
       </resource>

@@ -112,13 +112,6 @@ class Bank {
         return guards.transaction(id, () -> deposit(id));
     }
 
-    @PostMapping("/checked-exception")
-    @Transactional
-    String checkedException(@PathVariable String id, @RequestParam boolean fail) throws IOException {
-        sql.sql("SELECT holdfast_once(?, '', 86400000)").param(id).query().listOfRows();
-        return depositUnless(fail, id);
-    }
-
     @PostMapping("/plain-counter")
     long plainCounter(@PathVariable String id) {
         RFencedLock lock = redisson.getFencedLock(id);

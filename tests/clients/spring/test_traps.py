@@ -46,15 +46,13 @@ def test_guards_refuse_an_open_transaction(db, jvms):
     assert db.balance([account]) == 0
 
 
-@pytest.mark.parametrize(("way", "done", "reply"), [("checked-exception", 0, "LK006"), ("once", JOBS, "balance 1")])
-def test_retries_after_a_checked_exception(db, jvms, way, done, reply):
+def test_retries_after_a_checked_exception(db, jvms):
     accounts = db.new_accounts(JOBS)
     for account in accounts:
-        assert "IOException" in jvms[0].post(f"/bank/{account}/{way}?fail=true").text
+        assert "IOException" in jvms[0].post(f"/bank/{account}/once?fail=true").text
         for jvm in jvms:
-            assert reply in jvm.post(f"/bank/{account}/{way}?fail=false").text
-    show(f"{way}: {JOBS - db.balance(accounts)} of {JOBS} failed jobs never done")
-    assert db.balance(accounts) == done
+            assert "balance 1" in jvm.post(f"/bank/{account}/once?fail=false").text
+    assert db.balance(accounts) == JOBS
 
 
 def test_a_commit_inside_the_work_leaves_no_mark(db, jvms):

@@ -35,6 +35,12 @@ abstract class Bank {
         }
     }
 
+    static HikariDataSource singlePool() {
+        HikariDataSource pool = Pools.hikari(SERVER);
+        pool.setMaximumPoolSize(1);
+        return pool;
+    }
+
     static String newAccount() {
         String id = UUID.randomUUID().toString();
         outside("INSERT INTO account VALUES ('" + id + "', 0)");

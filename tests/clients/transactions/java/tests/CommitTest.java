@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MIT
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertSame;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
@@ -13,6 +14,7 @@ import com.zaxxer.hikari.HikariDataSource;
 import holdfast.Codec;
 import holdfast.JdbcTransactions;
 import holdfast.Option;
+import holdfast.SpringLockIn;
 import holdfast.SpringTransactions;
 import holdfast.Transaction;
 import holdfast.Transactions;
@@ -78,12 +80,6 @@ class CommitTest extends Bank {
                 Named.of("a late observer", new Place(of(JPA), CommitTest::inLateObserver)),
                 Named.of("a manager", inManager()),
                 Named.of("a wrapper", inWrapper()));
-    }
-
-    private static HikariDataSource singlePool() {
-        HikariDataSource pool = Pools.hikari(SERVER);
-        pool.setMaximumPoolSize(1);
-        return pool;
     }
 
     @AfterAll
@@ -276,10 +272,23 @@ class CommitTest extends Bank {
                 connection.commit();
                 connection.unwrap(Connection.class).close();
             }));
-            var error = assertCode("HF_EREFUSED", () -> transactions.run(id, this::pay, Option.retries(2)));
-            assertTrue(error.getMessage().contains("may have been committed"));
+            var error = assertCode("HF_EINDOUBT", () -> transactions.run(id, this::pay, Option.retries(2)));
+            assertTrue(error.getMessage().contains("may or may not have succeeded"));
         }
         assertEquals(1, balance(id));
+    }
+
+    @Test
+    void aCommitInDoubtHasOnlyTheDriversErrorAsItsCause() {
+        SQLException cut = new SQLException("the connection is cut", "08S01");
+        DataSource broken = CommitHook.wrap(POOL, connection -> {
+            throw cut;
+        });
+        for (Transactions<?> each : List.of(new JdbcTransactions(STORE, broken), of(new SpringJdbc(broken)))) {
+            assertSame(cut, assertCode("HF_EINDOUBT", () -> each.run(id, this::pay)).getCause());
+            Option lock = SpringLockIn.first(List.of(id));
+            assertSame(cut, assertCode("HF_EINDOUBT", () -> each.run(List.of(), this::pay, lock)).getCause());
+        }
     }
 
     @Test

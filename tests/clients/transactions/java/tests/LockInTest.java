@@ -4,23 +4,32 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.zaxxer.hikari.HikariDataSource;
 import holdfast.Codec;
 import holdfast.Jdbc;
 import holdfast.JdbcTransactions;
 import holdfast.Option;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Proxy;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
+import java.util.Map;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.function.Executable;
+import org.junit.jupiter.api.function.ThrowingConsumer;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.datasource.DataSourceUtils;
 import org.springframework.jdbc.datasource.SingleConnectionDataSource;
 
-/** Transaction locks without Spring. The starter's tests cover Spring's transactions. */
+/** Transaction locks on a connection. The starter's tests cover most of Spring's transactions. */
 class LockInTest extends Bank {
     private final List<String> names = List.of(id);
 
@@ -71,16 +80,66 @@ class LockInTest extends Bank {
     }
 
     @Test
-    void theWorkMayEndItsTransactionAndNoOtherBegins() throws SQLException {
+    void workThatEndsItsTransactionFails() throws SQLException {
         try (Connection db = begin(POOL)) {
             for (String end : List.of("ROLLBACK", "COMMIT")) {
-                Jdbc.lockIn(db, names, () -> on(db).update(deposit) + on(db).update(end));
-                db.setTransactionIsolation(db.getTransactionIsolation()); // PostgreSQL refuses it in a transaction
-                assertPermitted(false, db, id);
-                db.rollback();
+                for (String next : List.of(end, "UPDATE account SET balance = 0 WHERE id = 'nobody'")) {
+                    assertCode("HF_ETRANSACTION", () -> Jdbc.lockIn(db, names,
+                            () -> on(db).update(deposit) + on(db).update(end) + on(db).update(next)));
+                    db.rollback();
+                    assertPermitted(false, db, id);
+                    db.rollback();
+                }
             }
         }
-        assertEquals(1, balance(id));
+        assertEquals(2, balance(id));
+    }
+
+    @Test
+    void workThatClosesItsConnectionFails() throws SQLException {
+        try (HikariDataSource pool = singlePool()) {
+            Connection db = begin(pool);
+            assertCode("HF_ETRANSACTION", () -> Jdbc.lockIn(db, names, () -> {
+                on(db).update(deposit);
+                db.close();
+                return null;
+            }));
+        }
+        assertEquals(0, balance(id));
+    }
+
+    @Test
+    void theProofHasADeadlineAndRestoresTheConnectionsOwn() throws SQLException {
+        try (Connection db = begin(POOL)) {
+            db.setNetworkTimeout(Runnable::run, 60_000);
+            List<Integer> timeouts = new ArrayList<>();
+            InvocationHandler watch = (proxy, method, arguments) -> {
+                if (method.getName().equals("createStatement")) timeouts.add(db.getNetworkTimeout());
+                return method.invoke(db, arguments);
+            };
+            Class<?>[] types = {Connection.class};
+            Jdbc.lockIn((Connection) Proxy.newProxyInstance(getClass().getClassLoader(), types, watch), names, () -> 1);
+            assertEquals(List.of(60_000, 10_000), timeouts);
+            assertEquals(60_000, db.getNetworkTimeout());
+        }
+    }
+
+    @Test
+    void theProofFollowsSetCatalogButNotAPlainUse() throws SQLException {
+        assumeFalse(SERVER.isPostgresql());
+        try (HikariDataSource pool = singlePool(); Connection db = begin(pool)) {
+            String home = db.getCatalog();
+            Jdbc.lockIn(db, names, () -> {
+                db.setCatalog("information_schema");
+                return null;
+            });
+            db.setCatalog(home);
+            assumeTrue(SERVER.jdbcUrl().startsWith("jdbc:mysql")); // MariaDB's driver notices the USE
+            var error = assertCode("HF_ETRANSACTION",
+                    () -> Jdbc.lockIn(db, names, () -> on(db).update("USE information_schema")));
+            assertTrue(error.getMessage().contains("switch back"), error.getMessage());
+            assertPermitted(false, db, id);
+        }
     }
 
     @Test
@@ -98,19 +157,13 @@ class LockInTest extends Bank {
         return on(db).queryForObject("SHOW SESSION STATUS LIKE 'Questions'", (row, number) -> row.getLong(2));
     }
 
-    @Test
-    void takeOverNeedsNoConnectionOfThePool() throws SQLException {
+    /** Runs the waiter while another connection holds the name in silence, and checks that it has ended that one. */
+    private void besideASilentHolder(Executable waiter) throws Throwable {
         new JdbcTransactions(POOL).setTakeOver(Duration.ofSeconds(1));
-        try (HikariDataSource full = Pools.hikari(SERVER); Connection silent = begin(Pools.druid(SERVER))) {
-            full.setMaximumPoolSize(1);
+        try (Connection silent = begin(Pools.druid(SERVER))) {
             Jdbc.lockIn(silent, id);
-            try (Connection db = begin(full)) {
-                if (!SERVER.isPostgresql()) {
-                    String advice = assertCode("HF_BUSY", () -> Jdbc.lockIn(db, names, NO_WAIT)).getMessage();
-                    assertTrue(advice.contains("Option.takeOverThrough"), advice);
-                }
-                Jdbc.lockIn(db, names, Option.waitAtMost(Duration.ofMinutes(1)), Option.takeOverThrough(full));
-            }
+            Thread.sleep(2100); // MySQL counts whole seconds
+            waiter.execute();
             assertFalse(silent.isValid(10));
         } finally {
             new JdbcTransactions(POOL).setTakeOver(Duration.ZERO);
@@ -118,26 +171,61 @@ class LockInTest extends Bank {
     }
 
     @Test
-    void takeOverKeepsNoConnectionBeyondThePool() throws Exception {
-        assumeFalse(SERVER.isPostgresql());
-        try (HikariDataSource full = Pools.hikari(SERVER); Connection holder = begin(POOL)) {
-            full.setMaximumPoolSize(1);
-            Jdbc.lockIn(holder, id);
-            try (Connection db = begin(full)) {
-                String newer = "SELECT COUNT(*) FROM information_schema.processlist WHERE db = DATABASE() AND id > "
-                        + on(db).queryForObject("SELECT CONNECTION_ID()", Long.class);
-                CompletableFuture<Void> waiter = CompletableFuture.runAsync(() ->
-                        Jdbc.lockIn(db, names, Option.waitAtMost(Duration.ofMinutes(1)), Option.takeOverThrough(full)));
-                Thread.sleep(2000); // the first look outside the pool comes after one second
-                boolean hasExtra = true;
-                for (int i = 0; i < 100 && hasExtra; i++) {
-                    Thread.sleep(100);
-                    hasExtra = on(holder).queryForObject(newer, Integer.class) > 0;
+    void aCallThatHasEndedTheHolderThroughItsPoolWaitsOnceMore() throws Throwable {
+        besideASilentHolder(() -> {
+            try (Connection db = begin(POOL)) {
+                if (!SERVER.isPostgresql()) {
+                    String advice = assertCode("HF_BUSY", () -> Jdbc.lockIn(db, names, NO_WAIT)).getMessage();
+                    assertTrue(advice.contains("Option.takeOverThrough"), advice);
                 }
-                holder.commit();
-                waiter.get();
-                assertFalse(hasExtra);
+                Jdbc.lockIn(db, names, Option.waitAtMost(Duration.ofSeconds(3)), Option.takeOverThrough(POOL));
             }
+        });
+    }
+
+    @Test
+    void behindAFullPoolOneRequestWaitsForAConnection() throws Throwable {
+        assumeFalse(SERVER.isPostgresql());
+        besideASilentHolder(() -> {
+            try (HikariDataSource full = singlePool()) {
+                try (Connection db = begin(full)) {
+                    for (int i = 0; i < 2; i++) {
+                        assertCode("HF_BUSY", () -> Jdbc.lockIn(db, names, NO_WAIT, Option.takeOverThrough(full)));
+                    }
+                    assertEquals(1, full.getHikariPoolMXBean().getThreadsAwaitingConnection());
+                }
+                try (Connection next = begin(POOL)) {
+                    Jdbc.lockIn(next, id);
+                }
+            }
+        });
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"own", "Spring", "releasing"})
+    void aTransactionLooksAfterItsEndSoThatTheNextCallPasses(String form) throws Throwable {
+        assumeFalse(SERVER.isPostgresql());
+        try (HikariDataSource full = singlePool()) {
+            var mode = Map.of("hibernate.connection.handling_mode",
+                    "DELAYED_ACQUISITION_AND_RELEASE_AFTER_TRANSACTION");
+            SpringLibrary spring = form.equals("releasing")
+                    ? new SpringJpa(full, false, mode, Account.class.getName())
+                    : new SpringJdbc(full);
+            ThrowingConsumer<Option> call = wait -> {
+                if (form.equals("own")) {
+                    new JdbcTransactions(full)
+                            .once(id, Codec.TEXT, tx -> Jdbc.lockIn(tx.connection(), names, () -> "", wait));
+                } else {
+                    spring.inTransaction(() -> Jdbc.lockIn(DataSourceUtils.getConnection(full), names, () -> "", wait));
+                }
+            };
+            besideASilentHolder(() -> {
+                assertCode("HF_BUSY", () -> call.accept(NO_WAIT));
+                try (Connection next = begin(POOL)) {
+                    Jdbc.lockIn(next, id);
+                }
+                call.accept(NO_WAIT);
+            });
         }
     }
 

@@ -154,11 +154,10 @@ class OpenTransactionTest extends Bank {
     @Test
     void aResultBeyondThePacketSizeSaysSo() throws Exception {
         assumeFalse(SERVER.isPostgresql());
-        String large = "x".repeat(OUTSIDE.queryForObject("SELECT @@max_allowed_packet", Integer.class));
+        String half = "x".repeat(OUTSIDE.queryForObject("SELECT @@max_allowed_packet", Integer.class) / 2);
         try (HikariDataSource pool = Pools.hikari(SERVER); Connection connection = begin(pool)) {
-            String half = large.substring(large.length() / 2);
             Executable alone = () -> new JdbcTransactions(pool).once(id, Codec.TEXT, tx -> half);
-            Executable joined = () -> Jdbc.onceIn(connection, id, () -> large);
+            Executable joined = () -> Jdbc.onceIn(connection, id, () -> half);
             for (Executable call : List.of(alone, joined)) {
                 HoldfastException error = assertThrows(HoldfastException.class, call);
                 assertEquals("HF_EINVALID", error.code());
@@ -167,23 +166,65 @@ class OpenTransactionTest extends Bank {
         }
     }
 
+    /** Returns a query after which MariaDB refuses savepoints. */
+    private static String readOfAria() {
+        assumeTrue(OUTSIDE.queryForObject("SELECT VERSION()", String.class).contains("MariaDB"));
+        outside("CREATE TABLE IF NOT EXISTS rate (percent INT) ENGINE = Aria");
+        return "SELECT * FROM rate";
+    }
+
     @Test
-    void onceInKeepsResultsThatFitAPacketOnlyAsBytes() throws Exception {
-        assumeFalse(SERVER.isPostgresql());
-        long packet = OUTSIDE.queryForObject("SELECT @@max_allowed_packet", Long.class);
-        outside("SET GLOBAL max_allowed_packet = 4194304");
-        String url = SERVER.jdbcUrl().replace("jdbc:mysql", "jdbc:mariadb").replace("&sslMode=DISABLED", "");
-        Server binary = new Server(url, "org.mariadb.jdbc.Driver", null); // Connector/J sends bytes in hexadecimal
-        try (HikariDataSource pool = Pools.hikari(binary); Connection connection = begin(pool)) {
-            for (int letters : new int[] {500_000, 1_500_000}) {
-                String large = "ö".repeat(letters);
-                Jdbc.onceIn(connection, id + letters, () -> large);
+    void eachCallWorksAfterAReadOfAnAriaTable() throws Exception {
+        String read = readOfAria();
+        try (Connection connection = begin(POOL)) {
+            for (int i = 0; i < 2; i++) {
+                new PlainJdbc.Table(connection).send(read);
+                Jdbc.lockIn(connection, List.of(id), () -> Jdbc.onceIn(connection, id, () -> pay(connection)));
+                assertCode("HF_MISMATCH", () -> Jdbc.onceIn(connection, id, this::pay, Option.request(new byte[1])));
                 connection.commit();
-                assertTrue(large.equals(Jdbc.onceIn(connection, id + letters, () -> "again")));
             }
-        } finally {
-            outside("SET GLOBAL max_allowed_packet = " + packet);
         }
+        bank.inTransaction(() -> {
+            bank.send(read);
+            guards.join(STORE, id);
+            guards.lockIn(id + "-other");
+            return guards.onceIn(id + "-second", this::pay);
+        });
+        assertEquals(2, balance(id));
+    }
+
+    @Test
+    void onceNoticesWritesAfterAReadOfAnAriaTable() throws Exception {
+        String read = readOfAria();
+        rollBackAfter(() -> {
+            bank.send(read);
+            return STORE.once(id, grant -> pay());
+        });
+        assertEquals("again", STORE.once(id, grant -> "again"));
+    }
+
+    @Test
+    void failedWorkWithoutASavepointCannotCommit() throws Exception {
+        String read = readOfAria();
+        for (String beginning : List.of("SET autocommit = 0", "BEGIN")) {
+            try (HikariDataSource pool = singlePool(); Connection connection = pool.getConnection()) {
+                PlainJdbc.Table table = new PlainJdbc.Table(connection);
+                table.send(beginning);
+                table.send(read);
+                assertCode("HF_ETRANSACTION", () -> Jdbc.onceIn(connection, id, () -> {
+                    throw new SQLException(pay(connection));
+                }));
+                table.send("COMMIT");
+            }
+        }
+        assertCode("HF_ETRANSACTION", () -> bank.inTransaction(() -> {
+            bank.send(read);
+            return assertThrows(IOException.class, () -> Jdbc.onceIn(DataSourceUtils.getConnection(POOL), id, () -> {
+                throw new IOException(pay());
+            }));
+        }));
+        assertEquals(0, balance(id));
+        assertEquals("again", bank.inTransaction(() -> guards.onceIn(id, () -> "again")));
     }
 
     @Test

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-import static org.junit.jupiter.api.Assertions.assertEquals;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assertions.fail;
@@ -12,8 +12,12 @@ import holdfast.Jdbc;
 import holdfast.JdbcTransactions;
 import holdfast.SpringGuards;
 import holdfast.SpringLockIn;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.sql.Connection;
 import java.util.List;
+import java.util.zip.GZIPInputStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -91,13 +95,13 @@ class SchemaTest extends Bank {
 
     @ParameterizedTest
     @CsvSource({
-        "run, holdfast_open, holdfast_begin_v2",
+        "run, holdfast_open, holdfast_begin",
         "once, holdfast_open, holdfast_begin",
-        "lock first, holdfast_lock, holdfast_enter",
-        "join, holdfast_join, holdfast_enter",
-        "guard, holdfast_join, holdfast_join_v2",
+        "lock first, holdfast_lock, holdfast_begin_work",
+        "join, holdfast_join, holdfast_begin_work",
+        "guard, holdfast_join, holdfast_join",
         "onceIn, holdfast_open, holdfast_open",
-        "lockIn, holdfast_lock, holdfast_enter"
+        "lockIn, holdfast_begin_work, holdfast_begin_work"
     })
     void aMissingRoutineFailsTheCallUntilItIsInstalled(String form, String ofPostgresql, String ofMysql)
             throws Exception {
@@ -107,6 +111,23 @@ class SchemaTest extends Bank {
         if (!SERVER.isPostgresql()) assertNull(owner.queryForObject("SELECT @holdfast_passed", String.class));
         transactions.installGuards();
         call(form, () -> {});
+    }
+
+    @Test
+    void theInstallerReplacesTheRoutinesOfAnEarlierRelease() throws Exception {
+        assumeFalse(SERVER.isPostgresql());
+        owner.execute("DROP DATABASE " + name);
+        owner.execute("CREATE DATABASE " + name);
+        owner.execute("USE " + name);
+        Path stored = Path.of("../../../compat/stored/schemas/guards-mysql-0.9.0.gz");
+        try (InputStream file = new GZIPInputStream(Files.newInputStream(stored))) {
+            String script = new String(file.readAllBytes(), UTF_8).replaceAll("(?m)^DELIMITER .*\\n", "");
+            for (String statement : script.split("(?m)//$")) {
+                if (!statement.isBlank()) owner.execute(statement);
+            }
+        }
+        transactions.installGuards();
+        for (String form : List.of("lockIn", "run", "join", "once")) call(form, () -> {});
     }
 
     /** Returns those of a new account that may create nothing. */
@@ -133,12 +154,8 @@ class SchemaTest extends Bank {
     void aDeniedRoutineFailsTheCall() throws Exception {
         assumeFalse(SERVER.isPostgresql());
         JdbcTransactions application = ofApplication("SELECT");
-        for (String routine : List.of("holdfast_begin", "holdfast_end")) {
-            owner.execute("GRANT EXECUTE ON PROCEDURE " + routine + " TO " + name);
-        }
-        assertEquals("done", application.once(List.of(), id, Codec.TEXT, transaction -> "done"));
         String message = assertCode("HF_ETRANSACTION", () -> application.run(id, transaction -> fail())).getMessage();
-        assertTrue(message.contains("holdfast_begin_v2") && message.contains("grant this account"), message);
+        assertTrue(message.contains("holdfast_begin") && message.contains("grant this account"), message);
         assertFree();
     }
 }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: MIT
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.fail;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
@@ -10,12 +9,12 @@ import holdfast.Codec;
 import holdfast.Jdbc;
 import holdfast.JdbcTransactions;
 import java.sql.Connection;
-import java.sql.PreparedStatement;
-import java.sql.ResultSet;
 import java.sql.SQLException;
+import java.util.HexFormat;
 import java.util.List;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.Test;
+import org.springframework.jdbc.core.JdbcTemplate;
 
 /** The rows of holdfast_done that the Java client of each release has written. */
 class StoredMarksTest extends Bank {
@@ -66,47 +65,29 @@ class StoredMarksTest extends Bank {
         assumeFalse(SERVER.isPostgresql());
         String key = id + "-Köln";
         try (HikariDataSource odd = Pools.hikari(server("latin1"))) {
+            String asTheServerReadsIt = "SELECT HEX(CONVERT(? USING utf8mb4))";
+            String hex = new JdbcTemplate(odd).queryForObject(asTheServerReadsIt, String.class, key);
+            store(new String(HexFormat.of().parseHex(hex), UTF_8), "paid");
+            assertEquals("paid", repeatOnceIn(odd, key));
             try (Connection connection = odd.getConnection()) {
                 connection.setAutoCommit(false);
-                tryOnce(connection, key);
-                complete(connection, key, "paid");
+                assertEquals("new", Jdbc.onceIn(connection, key + 2, () -> "new"));
                 connection.commit();
             }
-            assertEquals("paid", repeatOnceIn(odd, key));
+            assertDone(key + 2, "new");
+            String marks = "SELECT COUNT(*) FROM holdfast_done WHERE name LIKE ?";
+            assertEquals(2, OUTSIDE.queryForObject(marks, Integer.class, id + "%"));
         }
     }
 
-    /** The rival sends the statements with which 0.9.0 runs such a key. */
+    /** Up to 0.9.0, onceIn has stored results that fit a packet only as bytes. */
     @Test
-    void aKeyWithANulExcludesAClientOfTheLastRelease() throws Exception {
+    void aLargeResultIsRead() throws Exception {
         assumeFalse(SERVER.isPostgresql());
-        try (Connection own = POOL.getConnection(); Connection rival = POOL.getConnection()) {
-            own.setAutoCommit(false);
-            rival.setAutoCommit(false);
-            assertEquals("run", tryOnce(rival, keyWithNul));
-            assertCode("HF_BUSY", () -> Jdbc.onceIn(own, keyWithNul, () -> fail("both have run"), NO_WAIT));
-            rival.rollback();
-            assertNull(Jdbc.onceIn(own, keyWithNul, () -> null));
-            own.commit();
-            assertEquals("done", tryOnce(rival, keyWithNul));
-        }
-    }
-
-    private static String tryOnce(Connection connection, String key) throws SQLException {
-        try (PreparedStatement call = connection.prepareStatement("CALL holdfast_try_once(?, '', 600000, 0)")) {
-            call.setString(1, key);
-            try (ResultSet answer = call.executeQuery()) {
-                answer.next();
-                return answer.getString(1);
-            }
-        }
-    }
-
-    private static void complete(Connection connection, String key, String result) throws SQLException {
-        try (PreparedStatement call = connection.prepareStatement("CALL holdfast_complete(?, ?)")) {
-            call.setString(1, key);
-            call.setString(2, result);
-            call.execute();
-        }
+        int size = OUTSIDE.queryForObject("SELECT @@max_allowed_packet", Integer.class) / 2 + 1000;
+        store(id, "");
+        OUTSIDE.update("UPDATE holdfast_done SET result = REPEAT('x', ?) WHERE name = ?", size, id);
+        assertEquals(size, repeatOnceIn(POOL, id).length());
+        assertEquals(size, new JdbcTransactions(POOL).once(id, Codec.TEXT, transaction -> "again").length());
     }
 }

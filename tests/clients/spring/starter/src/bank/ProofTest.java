@@ -10,13 +10,11 @@ import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import static org.springframework.transaction.support.TransactionSynchronizationManager.registerSynchronization;
 
 import holdfast.Grant;
 import holdfast.JdbcTransactions;
 import holdfast.SpringGuards;
-import holdfast.SpringSavepoints;
 import holdfast.Store;
 import java.util.ArrayList;
 import java.util.List;
@@ -90,7 +88,6 @@ class ProofTest {
 
     @Test
     void aHiddenFailureIsNoSuccess() {
-        assumeTrue(Support.isPostgresql() || SpringSavepoints.ARE_REPORTED);
         check(0, (cashier, join) -> {
             List<String> heard = new ArrayList<>();
             assertCode("HF_ETRANSACTION", () -> cashier.request(() -> {
@@ -103,7 +100,6 @@ class ProofTest {
 
     @Test
     void aLockInACallbackBeforeTheCommitIsProvedToo() {
-        assumeTrue(Support.isPostgresql() || SpringSavepoints.ARE_REPORTED);
         check(0, (cashier, join) -> assertCode("HF_ETRANSACTION", () -> cashier.request(() -> {
             registerSynchronization(new TransactionSynchronization() {
                 @Override
@@ -143,13 +139,13 @@ class ProofTest {
     }
 
     @Test
-    void theWorkMayCommitOrRollBackAsItsLastStep() {
+    void workThatCommitsOrRollsBackAsItsLastStepFails() {
         check(1, (cashier, join) -> {
             for (String end : List.of("COMMIT", "ROLLBACK")) {
-                cashier.request(() -> join.run(() -> {
+                assertCode("HF_ETRANSACTION", () -> cashier.request(() -> join.run(() -> {
                     depositIn(database);
                     return new JdbcTemplate(database).update(end);
-                }));
+                })));
             }
         });
     }

@@ -9,12 +9,10 @@ import static bank.Support.newName;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.zaxxer.hikari.HikariDataSource;
 import holdfast.HoldfastException;
 import holdfast.Option;
-import holdfast.SpringSavepoints;
 import holdfast.spring.TransactionLock;
 import holdfast.spring.TransactionLocker;
 import jakarta.persistence.EntityManager;
@@ -317,7 +315,6 @@ class TransactionLockTest {
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
     void workThatHidesADeadlockOfItsOwnStatementFails(boolean joins) throws Exception {
-        assumeTrue(!joins || Support.isPostgresql() || SpringSavepoints.ARE_REPORTED);
         OUTSIDE.execute("DROP TABLE IF EXISTS pair");
         OUTSIDE.execute("CREATE TABLE pair (id int PRIMARY KEY, visits int)");
         OUTSIDE.execute("INSERT INTO pair VALUES (0, 0), (1, 0)");

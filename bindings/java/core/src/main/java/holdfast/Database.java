@@ -15,6 +15,9 @@ final class Database {
     /** How long a statement waits for another transaction by default, in milliseconds. */
     static final long WAIT = 10_000;
 
+    /** How long a statement that waits for no other transaction may take, in milliseconds. */
+    private static final int ANSWER_TIMEOUT = 10_000;
+
     private static final Class<?> DRUID = Libraries.find("com.alibaba.druid.pool.DruidPooledConnection");
     private static final Class<?> PGJDBC = Libraries.find("org.postgresql.core.BaseConnection");
 
@@ -102,12 +105,19 @@ final class Database {
     void inCatalog(String catalog, Runnable action) {
         String current = catalog();
         boolean isElsewhere = !Objects.equals(current, catalog);
-        if (isElsewhere) perform(() -> connection.setCatalog(catalog));
+        if (isElsewhere) choose(catalog);
         try {
             action.run();
         } finally {
-            if (isElsewhere) perform(() -> connection.setCatalog(current));
+            if (isElsewhere) choose(current);
         }
+    }
+
+    private void choose(String catalog) {
+        promptly(() -> {
+            connection.setCatalog(catalog);
+            return null;
+        });
     }
 
     /** Makes sure that a later commit finds nothing to commit. */
@@ -135,12 +145,19 @@ final class Database {
     }
 
     /**
-     * Fails if PostgreSQL would answer the commit with a silent rollback. The driver is asked if possible, because a
-     * statement would begin a new transaction after work that has committed.
+     * Fails if PostgreSQL would answer the commit with a silent rollback. The driver is asked if possible, which saves
+     * a round trip.
+     *
+     * @param hasLocked whether the transaction is known to have begun, so that the work has ended it if none is open
      */
-    void requireNoFailure() {
+    void requireNoFailure(boolean hasLocked) {
         String state = stateInDriver();
-        if (state == null) send("SELECT 1");
+        if (state == null) sendPromptly("SELECT 1");
+        if (hasLocked && "IDLE".equals(state)) {
+            String text = "the work has ended its transaction, so its writes may be lost, or may have committed; "
+                    + "leave the commit and the rollback to the transaction's manager";
+            throw HoldfastException.of("HF_ETRANSACTION", text);
+        }
         if (!"FAILED".equals(state)) return;
         String text = "the transaction has failed at a statement whose error was caught, and cannot commit; "
                 + "let such an error pass, or roll back to a savepoint";
@@ -166,6 +183,41 @@ final class Database {
                 return firstRow(statement, () -> statement.execute(sql), row -> row.getString(1));
             }
         });
+    }
+
+    /** Like {@link #send}, but the driver closes the connection if the answer does not come in time. */
+    String sendPromptly(String sql) {
+        return promptly(() -> send(sql));
+    }
+
+    /** A statement's own timeout would not help, because it needs an answer from the server too. */
+    private <T> T promptly(Call<T> step) {
+        int former = limitNetworkTimeout();
+        try {
+            return call(step);
+        } finally {
+            if (former >= 0) restoreNetworkTimeout(former);
+        }
+    }
+
+    /** Returns the former timeout, or -1 if that stays. ShardingSphere has none. */
+    private int limitNetworkTimeout() {
+        try {
+            int former = connection.getNetworkTimeout();
+            if (former > 0 && former <= ANSWER_TIMEOUT) return -1;
+            connection.setNetworkTimeout(Runnable::run, ANSWER_TIMEOUT);
+            return former;
+        } catch (SQLException | UnsupportedOperationException e) {
+            return -1;
+        }
+    }
+
+    private void restoreNetworkTimeout(int former) {
+        try {
+            connection.setNetworkTimeout(Runnable::run, former);
+        } catch (SQLException e) {
+            // The connection is closed.
+        }
     }
 
     void execute(String sql, Object... values) {

@@ -40,9 +40,6 @@ interface Framework {
 
         /** Makes the commit fail, because the work of this key has failed. */
         void failCommit(String key, Throwable reason);
-
-        /** Runs the action after the commit or the rollback of the whole transaction. */
-        void afterEnd(Runnable action);
     }
 
     /** Returns the open transaction, or null if there is none whose end can be observed. */

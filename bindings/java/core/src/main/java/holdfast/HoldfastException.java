@@ -37,13 +37,16 @@ package holdfast;
  *       database lacks or denies a part of Holdfast's schema. See {@link Transactions}.
  * </ul>
  *
- * <p><b>The store or the agent has failed.</b> A call that was to acquire a lock has acquired nothing.
+ * <p><b>The outcome is unknown.</b> {@code HF_EINDOUBT} says that a commit {@linkplain #isInDoubt is in doubt}.
+ *
+ * <p><b>The store, the database or the agent has failed.</b> A call that was to acquire a lock has acquired nothing.
  *
  * <ul>
- *   <li>{@code HF_EUNREACHABLE}: The store has not answered in time. Try later.
+ *   <li>{@code HF_EUNREACHABLE}: The store has not answered in time, or the connection to the database has failed
+ *       before the commit. Try later.
  *   <li>{@code HF_ENOQUORUM}: Too few of the store's servers have answered. Try later.
  *   <li>{@code HF_EREFUSED}: The store or the database has refused the request, for example because the account lacks a
- *       right. The message has the reason. A commit that {@linkplain #isInDoubt is in doubt} can have this code too.
+ *       right. The message has the reason.
  *   <li>{@code HF_EEXHAUSTED}: Memory, disk space or file descriptors have run out, or the program holds more locks
  *       than the agent can renew.
  *   <li>{@code HF_EUNSUPPORTED}: The store lacks the feature. The message says which.
@@ -96,13 +99,16 @@ public class HoldfastException extends RuntimeException {
     /** The transaction or its database does not allow the call. */
     public static final String HF_ETRANSACTION = "HF_ETRANSACTION";
 
-    /** The store has not answered in time. */
+    /** A commit may or may not have succeeded. */
+    public static final String HF_EINDOUBT = "HF_EINDOUBT";
+
+    /** The store has not answered in time, or the connection to the database has failed before the commit. */
     public static final String HF_EUNREACHABLE = "HF_EUNREACHABLE";
 
     /** Too few of the store's servers have answered. */
     public static final String HF_ENOQUORUM = "HF_ENOQUORUM";
 
-    /** The store or the database has refused the request, or a commit {@linkplain #isInDoubt is in doubt}. */
+    /** The store or the database has refused the request. */
     public static final String HF_EREFUSED = "HF_EREFUSED";
 
     /** A resource has run out. */
@@ -161,11 +167,12 @@ public class HoldfastException extends RuntimeException {
      * Tells whether an error has ended a transaction of Holdfast whose commit may or may not have succeeded, as when
      * the connection breaks. A call with a key is safe to repeat. Without a key, look at the data first.
      *
-     * @param error what the call has thrown, which may be Spring's own exception, or an exception that wraps it
-     * @return true if the outcome is unknown
+     * @param error what the call has thrown, or an exception that wraps it
+     * @return true if it or one of its causes has the code {@link #HF_EINDOUBT}
      */
     public static boolean isInDoubt(Throwable error) {
-        return SqlErrors.withCauses(error).anyMatch(Doubt::isNotedOn);
+        return SqlErrors.withCauses(error)
+                .anyMatch(cause -> cause instanceof HoldfastException own && own.code.equals(HF_EINDOUBT));
     }
 
     /** Reports an interrupt from a call that declares no InterruptedException. The thread stays interrupted. */

@@ -45,7 +45,7 @@ final class Interrupts {
      * Waits until the event or the deadline, whichever comes first. An interrupt does not end the wait. With
      * completeOnTimeout(), the thread that completes the event would take the lock of a timer that the JVM shares.
      */
-    static void awaitUntil(CompletableFuture<Void> event, Deadline deadline) {
+    static void awaitUntil(CompletableFuture<?> event, Deadline deadline) {
         outlast(() -> {
             try {
                 return event.get(deadline.left(), TimeUnit.MILLISECONDS);

@@ -92,9 +92,11 @@ public final class Jdbc {
 
     /**
      * Like {@link #lockIn(Connection, Collection, Option...)}, and then runs the work, which may write to protected
-     * tables in any transaction. The locks outlast the work, until the transaction ends. If the work has caught an
-     * error that has cost the transaction its locks, the call fails with {@code HF_ETRANSACTION}. In a transaction of
-     * Spring or of {@link Transactions}, the commit fails instead.
+     * tables in any transaction. The locks outlast the work, until the transaction ends. If the work commits,
+     * rolls back, closes the connection, or catches an error that has cost the transaction its locks, the call fails
+     * with {@code HF_ETRANSACTION}. In a transaction of Spring or of {@link Transactions}, the commit fails instead.
+     *
+     * <p>On MySQL, the work must not release a savepoint from before the call, and its own savepoints end with it.
      *
      * @param <T> the type of the result
      * @param <E> the checked exception of the work
@@ -154,11 +156,10 @@ public final class Jdbc {
     /** A stamp needs no escaping. */
     private static void guardOnMysql(Database database, String stamp, TakeOver takeOver) {
         try {
-            database.send("CALL holdfast_join_v2('" + stamp + "', " + Database.WAIT + ", false)");
+            database.send("CALL holdfast_join('" + stamp + "', " + Database.WAIT + ")");
         } catch (HoldfastException.Busy e) {
-            Framework.Managed managed =
-                    TakeOver.isAskedFor(e) ? Framework.CURRENT.transactionOf(database.connection) : null;
-            if (managed != null) managed.afterEnd(() -> takeOver.endSilent(database, stamp));
+            LockedRows rows = TakeOver.isAskedFor(e) ? LockedRows.of(database.connection) : null;
+            if (rows != null) takeOver.lookAtEnd(rows, List.of(stamp));
             throw e;
         }
     }
@@ -171,7 +172,8 @@ public final class Jdbc {
      * <p>If the work fails, its statements are rolled back, and the transaction can go on. But a deadlock on MySQL ends
      * the whole transaction, and so does a commit or a rollback in the work. Then the code is {@code HF_RETRY} or
      * {@code HF_ETRANSACTION}, with the work's exception as the cause, and the caller must roll back. In a transaction
-     * of Spring, the work's own exception comes instead, and the commit fails.
+     * of Spring, the work's own exception comes instead, and the commit fails. On MariaDB, any failure of the work ends
+     * the transaction in this way if that has read an Aria table, which rules savepoints out.
      *
      * @param <E> the checked exception of the work
      * @param connection to a database with Holdfast's schema, in an open transaction

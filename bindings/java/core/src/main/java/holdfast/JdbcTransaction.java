@@ -74,15 +74,13 @@ final class JdbcTransaction extends Transaction implements OpenTransaction {
     @Override
     void commit(OwnedScope scope, byte[] stored) {
         if (scope != null) scope.close(stored, true);
+        else if (rows != null) rows.requireProof();
         try {
             connection.commit();
         } catch (SQLException e) {
             if (SqlErrors.conflictOf(e) != null) throw SqlErrors.translate(e);
-            throw Doubt.noteUnlessRefused(HoldfastException.of(
-                    "HF_EREFUSED",
-                    "the commit has failed: " + SqlErrors.firstLine(e)
-                            + "; if the connection has broken, the work may have been committed",
-                    e));
+            if (!SqlErrors.isCertainRefusal(e)) throw SqlErrors.inDoubt(e);
+            throw HoldfastException.of("HF_EREFUSED", "the commit has failed: " + SqlErrors.firstLine(e), e);
         }
         beginRelease();
         if (scope != null) scope.confirm();

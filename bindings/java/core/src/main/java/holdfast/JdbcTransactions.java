@@ -10,7 +10,8 @@ import javax.sql.DataSource;
  * {@link Transactions} on a data source of PostgreSQL, MySQL or MariaDB. A call takes a connection only once it has its
  * locks, and gives it back with the settings that it had. The work must use {@link Transaction#connection}.
  *
- * <p>If no connection can be had or the commit fails, the code is {@code HF_EREFUSED}, and the cause is the driver's.
+ * <p>If the connection fails before the commit, the code is {@code HF_EUNREACHABLE}. If the pool stays full, or the
+ * database refuses the commit, it is {@code HF_EREFUSED}. The cause is the error of the driver or the pool.
  */
 public final class JdbcTransactions extends Transactions<Transaction> {
     /** Null for the level of the connection. */

@@ -3,9 +3,12 @@ package holdfast;
 
 import java.sql.Connection;
 import java.util.Collection;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.LongConsumer;
 import java.util.stream.Stream;
 import javax.sql.DataSource;
 
@@ -56,9 +59,10 @@ final class LockIn {
         return Mark.sha256(bytes).substring(0, 32);
     }
 
-    /** Returns these digests as the first argument of holdfast_lock. */
-    static String listOf(List<String> digests) {
-        return "'#holdfast-digests:" + String.join(",", digests) + "'";
+    /** A tag need only differ from the others of its session, so it spares all threads a shared SecureRandom. */
+    static String newTag() {
+        ThreadLocalRandom random = ThreadLocalRandom.current();
+        return HexFormat.of().toHexDigits(random.nextLong()) + HexFormat.of().toHexDigits(random.nextLong());
     }
 
     /** Tells whether the thread runs work under such a lock, in a transaction whose end Holdfast cannot see. */
@@ -83,7 +87,7 @@ final class LockIn {
     /** Locks in the caller's transaction, and runs the work unless it is null. */
     <T, E extends Exception> T around(Connection connection, Jdbc.LockedWork<T, E> work) throws E {
         LockedRows rows = LockedRows.of(connection);
-        if (rows == null) return permitDuring(Database.single(connection), work);
+        if (rows == null) return onBareConnection(Database.single(connection), work);
         Framework.Managed managed = Framework.CURRENT.transactionOf(connection);
         if (managed != null) managed.lockIn(() -> take(rows, true), refresh);
         else take(rows, true);
@@ -98,11 +102,12 @@ final class LockIn {
             throw HoldfastException.of("HF_WOULD_DEADLOCK", text);
         }
         boolean precedesScope = !joins && rows.owner == TransactionOwner.SCOPE; // which overwrites the permission
-        Runnable onMysql = () -> rows.lock(digests, left(), !precedesScope);
+        LongConsumer request = rows.database.isMysql
+                ? wait -> rows.lock(digests, wait, !precedesScope)
+                : wait -> lockOnPostgresql(rows.database, null, wait, joins);
         try {
-            DataSource source = pool != null ? pool : rows.dataSource;
-            if (joins) join(rows.database, source, onMysql);
-            else send(rows.database, source, onMysql, false);
+            if (joins) join(rows.database, rows, request);
+            else send(rows.database, rows, request);
         } catch (HoldfastException.Retry e) {
             if (rows.database.isMysql) rows.rollBackTo(0); // a deadlock has freed all rows
             throw e;
@@ -110,16 +115,22 @@ final class LockIn {
         return rows.add(digests);
     }
 
-    private <T, E extends Exception> T permitDuring(Database database, Jdbc.LockedWork<T, E> work) throws E {
+    private <T, E extends Exception> T onBareConnection(Database database, Jdbc.LockedWork<T, E> work) throws E {
         Permission permission = new Permission(database);
-        join(database, pool, () -> permission.lock(digests, List.of(), left(), work != null));
+        String tag = work == null || database.isMysql ? null : newTag();
+        LongConsumer request = database.isMysql
+                ? wait -> permission.lock(digests, List.of(), wait, work != null)
+                : wait -> lockOnPostgresql(database, tag, wait, true);
+        join(database, null, request);
         boolean wasInWork = isInWork();
         try {
             Framework.CURRENT.forgetReads(refresh);
             if (work == null) return null;
             IS_IN_WORK.set(true);
             T result = work.run();
-            prove(database, permission);
+            requireOpen(database);
+            if (database.isMysql) permission.prove(true);
+            else proveOnPostgresql(database, tag);
             return result;
         } catch (Throwable error) {
             permission.revoke(error);
@@ -129,18 +140,38 @@ final class LockIn {
         }
     }
 
-    /** If the work has closed the connection, the caller can commit nothing more. */
-    private static void prove(Database database, Permission permission) {
-        if (Database.call(database.connection::isClosed)) permission.revoke(null);
-        else if (database.isMysql) permission.prove(TransactionOwner.CALLER);
-        else database.requireNoFailure();
+    private void requireOpen(Database database) {
+        if (!Database.call(database.connection::isClosed)) return;
+        String text = "the work under " + this + " has closed its connection or hidden its loss, so its writes may be "
+                + "lost, or may have committed; commit and close after the call";
+        throw HoldfastException.of("HF_ETRANSACTION", text);
+    }
+
+    /**
+     * The tag is null if no proof follows the work. Without a savepoint, PostgreSQL would answer the caller's commit
+     * after a timeout with a silent rollback.
+     */
+    private void lockOnPostgresql(Database database, String tag, long wait, boolean joins) {
+        String routine = tag == null ? "holdfast_lock('#holdfast-digests:" : "holdfast_begin_work('" + tag + "', '";
+        String sql = "SELECT " + routine + String.join(",", digests) + "', " + wait + ")";
+        if (!joins) database.send(sql);
+        else if (Shards.wraps(database.connection)) Shards.sendOrForbidCommit(database, () -> database.send(sql));
+        else Savepoint.around(database, sql, database::send);
+    }
+
+    private static void proveOnPostgresql(Database database, String tag) {
+        try {
+            database.sendPromptly("SELECT holdfast_end_work('" + tag + "')");
+        } catch (HoldfastException e) {
+            throw SqlErrors.explainProof(e);
+        }
     }
 
     /** Locks and counts the wait. An {@link Attempt} counts its own, which begins before it has a connection. */
-    private void join(Database database, DataSource source, Runnable onMysql) {
+    private void join(Database database, LockedRows rows, LongConsumer request) {
         PrefixWait wait = beginWait();
         try {
-            send(database, source, onMysql, true);
+            send(database, rows, request);
             wait.end(true);
         } catch (RuntimeException | Error e) {
             wait.end(e instanceof HoldfastException.Busy);
@@ -149,32 +180,39 @@ final class LockIn {
         }
     }
 
-    private void send(Database database, DataSource source, Runnable onMysql, boolean joins) {
-        String sql = "SELECT holdfast_lock(" + listOf(digests) + ", " + left() + ")";
+    /** The request gets its wait. The rows are null on a bare connection. */
+    private void send(Database database, LockedRows rows, LongConsumer request) {
         TakeOver takeOver = new TakeOver(tally, names);
         try {
-            if (database.isMysql) HolderWatch.during(database, source, this, takeOver, onMysql);
-            else if (joins) takeOver.watch(database, () -> sendUnderSavepoint(database, sql));
-            else takeOver.watch(database, () -> database.send(sql));
+            if (database.isMysql) sendAndLook(database, rows, takeOver, request);
+            else takeOver.watch(database, () -> request.accept(left()));
         } catch (HoldfastException e) {
-            HoldfastException explained = explain(e, source != null);
+            HoldfastException explained = explain(e, rows != null || pool != null);
             if (explained != e) Stream.of(e.getSuppressed()).forEach(explained::addSuppressed);
             throw explained;
         }
     }
 
-    /** Without a savepoint, PostgreSQL would answer a commit after a timeout with a silent rollback. */
-    private static void sendUnderSavepoint(Database database, String statement) {
-        if (Shards.wraps(database.connection)) Shards.sendOrForbidCommit(database, () -> database.send(statement));
-        else Savepoint.around(database, statement, database::send);
+    private void sendAndLook(Database database, LockedRows rows, TakeOver takeOver, LongConsumer request) {
+        try {
+            request.accept(left());
+        } catch (HoldfastException e) {
+            boolean isBusy = TakeOver.isAskedFor(e);
+            // With innodb_rollback_on_timeout, a timeout comes as LK008.
+            if (!isBusy && !(left() == 0 && SqlErrors.isRefusal(e, "LK008"))) throw e;
+            boolean hasEnded = pool != null && takeOver.lookThrough(pool, database.catalog(), digests);
+            if (!hasEnded && rows != null) takeOver.lookAtEnd(rows, digests);
+            if (!hasEnded || !isBusy) throw e;
+            request.accept(Math.max(deadline.millis(), TakeOver.PATIENCE));
+        }
     }
 
-    private HoldfastException explain(HoldfastException error, boolean hasPool) {
+    private HoldfastException explain(HoldfastException error, boolean canLook) {
         if (error instanceof HoldfastException.Retry retry) return Jdbc.explainSnapshot(retry, "; use READ COMMITTED");
         if (!(error instanceof HoldfastException.Busy)) return error;
         String detail = ": " + SqlErrors.firstLine(error.getCause());
         if (TakeOver.isAskedFor(error)) {
-            detail = hasPool
+            detail = canLook
                     ? "; take-over is on, and ends that transaction only if it is silent"
                     : "; take-over is on, but needs a second connection, so give the call Option.takeOverThrough(pool)";
         }

@@ -116,12 +116,18 @@ final class LockedRows {
     void prove() {
         if (owner == TransactionOwner.SCOPE || entries.isEmpty() || failure != null) return;
         try {
-            if (database.isMysql) permission.prove(owner);
-            else database.requireNoFailure();
+            if (database.isMysql) permission.prove(owner == TransactionOwner.HOLDFAST);
+            else database.requireNoFailure(true);
         } catch (RuntimeException e) {
             failure = e;
             database.forbidWrites(e);
         }
+    }
+
+    /** Like {@link #prove}, but it throws the failure. */
+    void requireProof() {
+        prove();
+        if (failure != null) throw failure;
     }
 
     /** The action runs as soon as the transaction has ended, and while it still has its connection. */

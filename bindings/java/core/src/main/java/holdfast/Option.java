@@ -120,15 +120,15 @@ public final class Option {
     }
 
     /**
-     * Lets a waiter for a transaction lock end a silent holder on MySQL, which takes a second connection. A transaction
-     * of Spring or of {@link Transactions} needs no such option, and neither does PostgreSQL.
+     * Lets a waiter for a transaction lock end a silent holder on MySQL, which takes a second connection. PostgreSQL
+     * needs no such option. Nor does a transaction of Spring or of {@link Transactions}: it looks for the holder on its
+     * own connection after it has ended, so that the next call passes.
      *
-     * <p>While calls wait, one thread borrows a connection twice a second to look for silent holders. If the pool has
-     * none free, that thread opens one more, with the waiter's account and settings. That needs Connector/J or
-     * MariaDB's driver 3. With another driver, a waiter in a transaction of Spring or of {@link Transactions} looks for
-     * the holder only after its own transaction has ended.
+     * <p>If the wait ends while take-over is on, the call borrows a connection and looks for a silent holder. If that
+     * ends one, the call waits once more. If the pool gives no connection within a second, the call fails with
+     * {@link HoldfastException.Busy}, and the look follows as soon as a connection is free.
      *
-     * @param pool a data source of the same database, which is used only if the call has to wait
+     * @param pool a data source of the same database, which is used only after a wait in vain
      * @return an option for {@link Jdbc#lockIn}
      */
     public static Option takeOverThrough(DataSource pool) {

@@ -7,8 +7,6 @@ import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
-import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.stream.Stream;
 
 /**
  * What one call or one transaction has put into MySQL's variable {@code @holdfast_passed}, which is the permission to
@@ -17,16 +15,11 @@ import java.util.stream.Stream;
  */
 final class Permission {
     private static final String NONE = "-";
-    /** The stack of a parser limits how many entries one statement can remove. */
-    private static final int NESTING_MAX = 16;
 
-    // The second argument of holdfast_leave.
-    private static final String NO_PROOF = "false";
-    private static final String PROOF = "true";
-    /** It also refuses a commit inside the work. */
-    private static final String PROOF_WITHOUT_END = "2";
-
-    private static final AtomicBoolean MUST_WARN_OF_END = new AtomicBoolean(true);
+    // The second argument of holdfast_end_work.
+    private static final int NO_PROOF = 0;
+    private static final int PROOF_BEFORE_COMMIT = 1;
+    private static final int PROOF_AFTER_WORK = 2;
 
     private final Database database;
     private final List<Entry> entries = new ArrayList<>();
@@ -35,37 +28,13 @@ final class Permission {
     /** The driver's connection, which a pool's wrapper no longer tells after it is closed. */
     private Connection driver;
 
-    /** One part of the variable. */
-    private final class Entry {
-        final String tag;
-        final List<String> digests;
-        final List<String> stamps;
-        /** The work may move the connection to a database that lacks the routines. */
-        final String catalog = database.catalog();
-        /** Null if holdfast_enter has added the entry, and else its text. */
-        String text;
-
-        boolean isGuard;
-
-        Entry(String tag, List<String> digests, List<String> stamps) {
-            this.tag = tag;
-            this.digests = digests;
-            this.stamps = stamps;
-            keepDriver();
-        }
-
-        /** Returns SQL for the whole entry. Only the server knows the text of one that holdfast_enter has added. */
-        String expression() {
-            if (text != null) return text;
-            String start = "_binary'[" + tag + "'";
-            String middle = "SUBSTRING_INDEX(SUBSTRING_INDEX(@holdfast_passed, " + start + ", -1), _binary']', 1)";
-            return "CONCAT(" + start + ", " + middle + ", _binary']')";
-        }
-
-        boolean isAmong(Collection<String> rows) {
-            return rows.containsAll(isGuard ? stamps : digests);
-        }
-    }
+    /**
+     * One call of holdfast_begin_work.
+     *
+     * @param rows the stamps of a guard, or the digests of a lock
+     * @param catalog the database of those rows, which the work may leave
+     */
+    private record Entry(String tag, List<String> rows, String catalog) {}
 
     Permission(Database database) {
         this.database = database;
@@ -78,125 +47,100 @@ final class Permission {
      * @param permits whether the lock gives a permission, which the caller must then end
      */
     void lock(List<String> digests, List<String> stamps, long wait, boolean permits) {
-        enter(new Entry(permits ? Scope.newNonce() : NONE, digests, stamps), wait);
+        if (permits) begin(digests, digests, stamps, wait);
+        else database.send(beginning(NONE, digests, stamps, wait));
     }
 
     /** Follows the guard of a join, whose routine gives neither a permission nor a proof. */
     void addGuard(List<String> digests, List<String> stamps) {
-        Entry entry = new Entry(Scope.newNonce(), digests, stamps);
-        entry.isGuard = true;
-        if (hasBegun) append(entry);
-        else enter(entry, 0);
+        begin(stamps, digests, stamps, 0);
     }
 
-    /** Permits what was locked before the transaction's scope, which has a proof of its own. */
+    /** Permits what was locked before the transaction's scope. That scope has its own proof, and ends this too. */
     void addLocked(List<String> digests) {
-        if (database.isMysql) append(new Entry(Scope.newNonce(), digests, List.of()));
+        if (!database.isMysql) return;
+        String entry = "_binary'[" + LockIn.newTag() + "," + String.join(",", digests) + "]'";
+        database.send("SELECT CONCAT_WS(_binary'', @holdfast_passed, " + entry + ") INTO @holdfast_passed");
     }
 
-    private void enter(Entry entry, long wait) {
-        String stamps = entry.stamps.isEmpty() ? NONE : String.join(",", entry.stamps);
-        String arguments = String.join("', '", entry.tag, String.join(",", entry.digests), stamps);
+    private void begin(List<String> rows, List<String> digests, List<String> stamps, long wait) {
+        keepDriver();
+        Entry entry = new Entry(LockIn.newTag(), rows, database.catalog());
         try {
-            database.send("CALL holdfast_enter('" + arguments + "', " + wait + ")");
+            database.send(beginning(entry.tag, digests, stamps, wait));
         } catch (RuntimeException e) {
             takeBack(List.of(entry), e);
             throw e;
         }
-        if (!entry.tag.equals(NONE)) entries.add(entry);
-    }
-
-    /** Adds an entry inside the scope of holdfast_begin, which needs no proof from holdfast_leave. */
-    private void append(Entry entry) {
-        Stream<String> parts =
-                Stream.of(List.of(entry.tag), entry.stamps, entry.digests).flatMap(List::stream);
-        entry.text = "_binary'[" + String.join(",", parts.toList()) + "]'";
         entries.add(entry);
-        database.send("SELECT CONCAT_WS(_binary'', @holdfast_passed, " + entry.text + ") INTO @holdfast_passed");
     }
 
-    /** Takes the permission back, and fails unless the transaction has kept its first lock. */
-    void prove(TransactionOwner owner) {
-        if (entries.isEmpty()) return;
-        boolean mayHaveEnded = owner == TransactionOwner.CALLER;
-        try {
-            leave(List.copyOf(entries), mayHaveEnded ? PROOF : PROOF_WITHOUT_END);
-        } catch (RuntimeException e) {
-            boolean hasLeft = Stream.of("LK008", "LK010", "LK016").anyMatch(code -> SqlErrors.isRefusal(e, code));
-            if (hasLeft) entries.clear();
-            revoke(e);
-            if (!mayHaveEnded || !SqlErrors.isRefusal(e, "LK016")) throw e;
-            if (MUST_WARN_OF_END.getAndSet(false)) warn(SqlErrors.firstLine(e.getCause()));
-        }
+    private static String beginning(String tag, List<String> digests, List<String> stamps, long wait) {
+        String guarded = stamps.isEmpty() ? NONE : String.join(",", stamps);
+        String texts = String.join("', '", tag, String.join(",", digests), guarded);
+        return "CALL holdfast_begin_work('" + texts + "', " + wait + ", " + (tag.equals(NONE) ? 0 : 1) + ")";
+    }
+
+    /**
+     * Takes the permission back, and fails unless the transaction has kept its first lock.
+     *
+     * @param keepsSavepoints false if a savepoint from before that lock may have been released
+     */
+    void prove(boolean keepsSavepoints) {
+        if (!entries.isEmpty()) end(List.copyOf(entries), keepsSavepoints ? PROOF_AFTER_WORK : PROOF_BEFORE_COMMIT);
     }
 
     /** Takes back the entries of all other rows than these, which are given as stamps or digests. */
     void retain(Collection<String> rows) {
-        takeBack(entries.stream().filter(entry -> !entry.isAmong(rows)).toList(), null);
+        takeBack(entries.stream().filter(entry -> !rows.containsAll(entry.rows)).toList(), null);
     }
 
     /** Takes the whole permission back. It never fails, and may be repeated. The reason may be null. */
     void revoke(Throwable reason) {
-        if (hasBegun) orDiscard(() -> database.send("SELECT NULL INTO @holdfast_passed"), reason);
+        if (hasBegun) clear(reason);
         else takeBack(List.copyOf(entries), reason);
         afterClear();
     }
 
     private void takeBack(List<Entry> some, Throwable reason) {
-        orDiscard(() -> remove(some), reason);
-        entries.removeAll(some);
-    }
-
-    private void remove(List<Entry> some) {
-        leave(some, NO_PROOF);
-        cutOut(some.stream().filter(entry -> entry.text != null).toList());
-    }
-
-    private void cutOut(List<Entry> some) {
-        for (int start = 0; start < some.size(); start += NESTING_MAX) {
-            List<Entry> part = some.subList(start, Math.min(start + NESTING_MAX, some.size()));
-            String rest = "@holdfast_passed";
-            for (Entry entry : part) rest = "REPLACE(" + rest + ", " + entry.expression() + ", _binary'')";
-            database.send("SELECT NULLIF(" + rest + ", _binary'') INTO @holdfast_passed");
-            entries.removeAll(part);
-        }
-    }
-
-    private void leave(List<Entry> some, String proof) {
-        List<Entry> entered = some.stream().filter(entry -> entry.text == null).toList();
-        if (entered.isEmpty()) return;
-        String tags = String.join(",", entered.stream().map(entry -> entry.tag).toList());
-        String call = "CALL holdfast_leave('" + tags + "', " + proof + ")";
         try {
-            database.inCatalog(entered.get(0).catalog, () -> database.send(call));
-        } catch (HoldfastException e) {
-            if (!SqlErrors.isOutOfReach(e)) throw e;
-            cutOut(entered);
-        }
-        entries.removeAll(entered);
-    }
-
-    /** After a failed clean-up, the connection may have a permission, or have lost its transaction unnoticed. */
-    private void orDiscard(Runnable cleanUp, Throwable reason) {
-        try {
-            cleanUp.run();
+            if (!some.isEmpty()) end(some, NO_PROOF);
+        } catch (HoldfastException.Retry e) {
+            discard(e, reason); // Galera has rolled back, and the caller would go on without its earlier writes
         } catch (RuntimeException e) {
             if (reason != null) reason.addSuppressed(e);
-            else warn("a connection is closed, because it may have kept a lock's permission: " + e.getMessage());
-            discard(driver);
         }
     }
 
-    private static void discard(Connection connection) {
-        try (connection) {
+    private void end(List<Entry> some, int proof) {
+        entries.removeAll(some);
+        String tags = String.join(",", some.stream().map(Entry::tag).toList());
+        String call = "CALL holdfast_end_work('" + tags + "', " + proof + ")";
+        try {
+            database.inCatalog(some.get(0).catalog, () -> database.sendPromptly(call));
+        } catch (RuntimeException e) {
+            if (!SqlErrors.isRefusal(e, "LK010")) clear(e);
+            throw SqlErrors.explainProof(e);
+        }
+    }
+
+    private void clear(Throwable reason) {
+        try {
+            database.sendPromptly("SELECT NULL INTO @holdfast_passed");
+        } catch (RuntimeException e) {
+            discard(e, reason);
+        }
+    }
+
+    private void discard(RuntimeException failure, Throwable reason) {
+        String text = "a connection is closed, because it may have kept a lock's permission: " + failure.getMessage();
+        if (reason != null) reason.addSuppressed(failure);
+        else System.getLogger("holdfast").log(Level.WARNING, text);
+        try (Connection connection = driver) {
             connection.abort(Runnable::run);
         } catch (SQLException | RuntimeException e) {
             // The connection is broken already, and its next use says so.
         }
-    }
-
-    private static void warn(String text) {
-        System.getLogger("holdfast").log(Level.WARNING, text);
     }
 
     /** Call it before holdfast_begin, whose reply may be lost. */
@@ -212,7 +156,7 @@ final class Permission {
     }
 
     /** Tells whether there is a permission that no holdfast_end will clear. */
-    boolean mustLeave() {
+    boolean mustEnd() {
         return !hasBegun && !entries.isEmpty();
     }
 

@@ -25,6 +25,16 @@ final class Savepoint {
         }
     }
 
+    /** Returns null if MariaDB refuses savepoints, as it does once the transaction has read an Aria table. */
+    static Savepoint ifPossible(Database database) {
+        try {
+            return new Savepoint(database);
+        } catch (HoldfastException e) {
+            if (SqlErrors.isRefusal(e, "1178")) return null;
+            throw e;
+        }
+    }
+
     /** Sends a statement to PostgreSQL so that its error leaves the transaction intact. */
     static void around(Database database, String statement, Consumer<String> sender) {
         if (!needsJdbc(database)) {
@@ -67,7 +77,7 @@ final class Savepoint {
         }
     }
 
-    void rollBack() {
+    private void rollBack() {
         if (ofJdbc == null) {
             database.send("ROLLBACK TO SAVEPOINT " + name);
         } else {

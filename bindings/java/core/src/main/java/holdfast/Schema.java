@@ -29,9 +29,7 @@ final class Schema {
             String existing = database.isMysql ? direct.send(read("mysql/existing.sql")) : "";
             String schema = readSchema(database.isMysql ? "mysql/" : "postgresql/");
             try {
-                for (String statement : schema.split("\\R----\\R")) {
-                    if (isNeeded(statement, existing)) direct.send(statement);
-                }
+                for (String statement : split(schema)) sendIfNeeded(direct, statement, existing);
             } catch (HoldfastException e) {
                 throw explain(e, database);
             }
@@ -71,9 +69,35 @@ final class Schema {
     }
 
     /** MySQL would wait for open transactions before it sees that a procedure exists. */
-    private static boolean isNeeded(String statement, String existing) {
-        Matcher name = CREATED_NAME.matcher(statement);
-        return !name.find() || !existing.contains("<" + name.group(1) + ">");
+    private static void sendIfNeeded(Database database, String statement, String existing) {
+        Matcher created = CREATED_NAME.matcher(statement);
+        String name = created.find() ? created.group(1) : null;
+        if (name != null && existing.contains("(" + name + ")")) {
+            replace(database, name, statement.substring(created.start(1)));
+        } else if (name == null || !existing.contains("<" + name + ">")) {
+            database.send(statement);
+        }
+    }
+
+    /** The last step restores the session, so it also follows a failure. */
+    private static void replace(Database database, String name, String definition) {
+        List<String> steps = split(read("mysql/replace.sql").replace("NAME", name)).stream()
+                .map(step -> step.replace("DEFINITION", definition))
+                .toList();
+        try {
+            steps.forEach(database::send);
+        } catch (HoldfastException e) {
+            try {
+                database.send(steps.get(steps.size() - 1));
+            } catch (HoldfastException ofRestoring) {
+                e.addSuppressed(ofRestoring);
+            }
+            throw e;
+        }
+    }
+
+    private static List<String> split(String statements) {
+        return List.of(statements.split("\\R----\\R"));
     }
 
     private static String readSchema(String folder) {

@@ -2,7 +2,6 @@
 package holdfast;
 
 import java.security.SecureRandom;
-import java.sql.SQLException;
 import java.util.HexFormat;
 import java.util.List;
 
@@ -15,11 +14,12 @@ final class Scope {
     private static final HexFormat HEX = HexFormat.of();
     private static final String DONE = "done:";
     private static final String CLOSED = "closed";
+    /** MySQL's error for a text that exceeds max_allowed_packet. */
+    private static final String OVERFLOW = "1301";
 
     private final Database database;
     private final Mark mark;
     final String nonce = newNonce();
-    private boolean hasNullAnswer;
 
     /** The mark may be null. */
     Scope(Database database, Mark mark) {
@@ -27,7 +27,7 @@ final class Scope {
         this.mark = mark;
     }
 
-    static String newNonce() {
+    private static String newNonce() {
         byte[] bytes = new byte[16];
         RANDOM.nextBytes(bytes);
         return HEX.formatHex(bytes);
@@ -35,25 +35,26 @@ final class Scope {
 
     /** Guards the stamps and opens the mark. Returns the stored result if the work is done, or null if it must run. */
     byte[] open(List<String> stamps, long wait) {
-        String answer = call("holdfast_open", opening(stamps, wait));
-        return database.isMysql ? readResult() : resultOf(stateOf(answer));
-    }
-
-    /** MySQL's {@link #open} for a new transaction. If it raises, only a repeated call has to read the answer. */
-    byte[] begin(List<String> stamps, long wait, boolean raises) {
-        String routine = stamps.isEmpty() ? "holdfast_begin" : "holdfast_begin_v2";
+        if (!database.isMysql) return resultOf(stateOf(call("holdfast_open", opening(stamps, wait))));
         try {
-            call(routine, opening(stamps, wait), Boolean.toString(raises));
-            if (raises || mark == null) return null;
+            call("holdfast_open", opening(stamps, wait));
         } catch (HoldfastException e) {
-            if (!SqlErrors.isRefusal(e, "LK006")) throw e;
+            if (!SqlErrors.isRefusal(e, OVERFLOW)) throw e;
+            return readLargeResult();
         }
         return readResult();
     }
 
-    /** Tells whether the open has failed as MySQL does if a stored result, in hexadecimal, exceeds a packet. */
-    boolean hasOverflowed(HoldfastException error) {
-        return hasNullAnswer || (error.getCause() instanceof SQLException cause && cause.getErrorCode() == 1301);
+    /** MySQL's {@link #open} for a new transaction. If it raises, only a repeated call has to read the answer. */
+    byte[] begin(List<String> stamps, long wait, boolean raises) {
+        try {
+            call("holdfast_begin", opening(stamps, wait), Boolean.toString(raises));
+            if (raises || mark == null) return null;
+        } catch (HoldfastException e) {
+            if (SqlErrors.isRefusal(e, OVERFLOW)) return readLargeResult();
+            if (!SqlErrors.isRefusal(e, "LK006")) throw e;
+        }
+        return readResult();
     }
 
     /** Proves that this is still the transaction that was opened, and stores the result, which may be null. */
@@ -62,9 +63,9 @@ final class Scope {
         if (!database.isMysql && !stateOf(answer).equals(CLOSED)) throw unknown(answer);
     }
 
-    /** Like {@link #close}, but MySQL gets the result as bytes, which take half as much of a packet. */
-    void closeWithBytes(byte[] stored) {
-        database.execute("CALL " + invocation("holdfast_close", hexKey(), "HEX(?)"), (Object) stored);
+    /** On MySQL, it takes the mark of {@link #open} back. */
+    void undo() {
+        call("holdfast_undo", hexKey());
     }
 
     /** Like {@link #close}, but only for PostgreSQL. */
@@ -98,8 +99,19 @@ final class Scope {
 
     private byte[] readResult() {
         String answer = database.send("SELECT @holdfast_answer AS v");
-        hasNullAnswer = answer == null;
-        return resultOf(stateOf(answer));
+        return answer == null && mark != null ? readLargeResult() : resultOf(stateOf(answer));
+    }
+
+    /**
+     * The routine cannot give a stored result whose hexadecimal form exceeds a packet, but it has locked that row. The
+     * conditions keep an answer that is missing for another reason from passing for a result.
+     */
+    private byte[] readLargeResult() {
+        String sql = "SELECT result FROM holdfast_done WHERE name = UNHEX(?) AND request = ? "
+                + "AND LENGTH(result) > @@max_allowed_packet / 4 LOCK IN SHARE MODE";
+        byte[] result = database.query(sql, row -> row.getBytes(1), mark.hexKey(), mark.request());
+        if (result == null) throw unknown(null);
+        return result;
     }
 
     private byte[] resultOf(String state) {

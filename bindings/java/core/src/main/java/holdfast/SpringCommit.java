@@ -57,7 +57,7 @@ final class SpringCommit {
             manager.commit(status);
         } catch (RuntimeException e) {
             boolean isUnsettled = hasTakenLastStep && !isCommitted && !(e instanceof HoldfastException);
-            if (failure == null) throw isUnsettled ? Doubt.noteUnlessRefused(e) : e;
+            if (failure == null) throw isUnsettled && !SqlErrors.isCertainRefusal(e) ? SqlErrors.inDoubt(e) : e;
         }
         if (failure != null) throw failure;
         if (!isCommitted) throw skippedClose();
@@ -134,9 +134,9 @@ final class SpringCommit {
     }
 
     private static HoldfastException skippedClose() {
-        String text = "the manager has skipped the callbacks of its commit, so the outcome is unknown; "
+        String text = "the manager has skipped the callbacks of its commit, which may or may not have succeeded; "
                 + "use one of Spring's managers for JDBC, JPA or Hibernate";
-        return Doubt.note(HoldfastException.of("HF_ETRANSACTION", text));
+        return HoldfastException.of("HF_EINDOUBT", text);
     }
 
     /** Settles the outcome before the application's callbacks learn of it. */

@@ -63,7 +63,7 @@ final class SpringConnections {
     private record HealthCheck(Connection connection) implements TransactionSynchronization {
         @Override
         public void beforeCommit(boolean readOnly) {
-            new Database(connection).requireNoFailure();
+            new Database(connection).requireNoFailure(false);
         }
     }
 

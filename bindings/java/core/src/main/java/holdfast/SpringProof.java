@@ -36,7 +36,7 @@ final class SpringProof implements TransactionSynchronization {
     @Override
     public void beforeCommit(boolean readOnly) {
         if (!rows.database.isMysql) requireEarly();
-        if (losesConnection && rows.permission.mustLeave()) Sessions.flushEntities();
+        if (losesConnection && rows.permission.mustEnd()) Sessions.flushEntities();
         isSuperseded = true;
         registerSynchronization(new SpringProof(rows, losesConnection, flushesLater));
     }
@@ -46,13 +46,12 @@ final class SpringProof implements TransactionSynchronization {
     public void beforeCompletion() {
         if (isSuperseded || flushesLater) return;
         prove();
-        if (losesConnection && rows.permission.mustLeave()) rows.permission.revoke(null);
+        if (losesConnection && rows.permission.mustEnd()) rows.permission.revoke(null);
     }
 
     /** PostgreSQL's proof can be repeated, and an exception from here reaches the caller as it is. */
     private void requireEarly() {
-        prove();
-        if (rows.failure != null) throw rows.failure;
+        SpringThread.keepingRoutes(rows::requireProof);
     }
 
     /** Hibernate must learn of a failure, or its second-level cache would get the lost writes. */
@@ -61,9 +60,7 @@ final class SpringProof implements TransactionSynchronization {
         if (rows.failure != null) throw rows.failure;
     }
 
-    /** An unreported rollback to a savepoint, as after NESTED, would look like a deadlock on MySQL. */
     private void prove() {
-        boolean isSure = SpringSavepoints.ARE_REPORTED || rows.owner != TransactionOwner.CALLER;
-        if (isSure || !rows.database.isMysql) SpringThread.keepingRoutes(rows::prove);
+        SpringThread.keepingRoutes(rows::prove);
     }
 }

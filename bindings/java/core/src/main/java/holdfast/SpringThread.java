@@ -113,16 +113,6 @@ final class SpringThread implements Framework.Managed {
     }
 
     @Override
-    public void afterEnd(Runnable action) {
-        TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
-            @Override
-            public void afterCompletion(int status) {
-                action.run();
-            }
-        });
-    }
-
-    @Override
     public List<Connection> connections() {
         return Libraries.HAS_SPRING_JDBC ? SpringConnections.all() : List.of();
     }

@@ -93,7 +93,7 @@ public final class SpringTransaction extends Transaction {
     private void commitWithoutScope() {
         LockedRows rows = LockedRows.find(connection);
         SpringThread.beforeCommit(this::finishWork);
-        SpringConnections.checkBeforeCommit(connection);
+        if (!locks.terms.isGuarded()) SpringConnections.checkBeforeCommit(connection); // a lock has its own proof
         TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
             @Override
             public void beforeCommit(boolean readOnly) {
@@ -111,7 +111,8 @@ public final class SpringTransaction extends Transaction {
             if (rows != null && rows.failure != null) throw rows.failure;
             // JPA flushes inside the commit, and has errors of its own there, such as that of an outdated version.
             boolean isOfDriver = SqlErrors.withCauses(e).anyMatch(SQLException.class::isInstance);
-            throw hasReachedCommit && !isCommitted && isOfDriver ? Doubt.noteUnlessRefused(e) : e;
+            boolean isUnsettled = hasReachedCommit && !isCommitted && isOfDriver;
+            throw isUnsettled && !SqlErrors.isCertainRefusal(e) ? SqlErrors.inDoubt(e) : e;
         }
     }
 

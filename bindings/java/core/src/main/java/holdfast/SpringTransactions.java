@@ -21,8 +21,8 @@ import org.springframework.transaction.support.DefaultTransactionDefinition;
  * that uses the factory is rolled back with {@code HF_ETRANSACTION}.
  *
  * <p>If the transaction is marked rollback-only, the call fails with {@code HF_ETRANSACTION}. Spring's own exceptions
- * come unchanged, unless they stem from a conflict. An exception of an {@code afterCommit()} callback reaches the
- * caller although the work has committed, and is never retried.
+ * come unchanged, unless they stem from a conflict or leave the commit in doubt. An exception of an
+ * {@code afterCommit()} callback reaches the caller although the work has committed, and is never retried.
  *
  * <p>If a callback such as {@code beforeCompletion()} ends the transaction, or hides an error that has rolled it back,
  * the call fails with {@code HF_ETRANSACTION}, and no {@code afterCommit()} runs.
@@ -32,7 +32,7 @@ import org.springframework.transaction.support.DefaultTransactionDefinition;
  * On PostgreSQL, a {@code beforeCompletion()} costs one further round trip. With any other manager, driver, wrapper or
  * interceptor, or with a {@code TransactionExecutionListener}, Holdfast asks the server after each commit, which takes
  * two to four round trips. If the server does not answer, the outcome is unknown, and the call fails with
- * {@code HF_EREFUSED}.
+ * {@code HF_EINDOUBT}.
  *
  * <p>On MySQL, those other parts cannot write to a protected table. Nor can Hibernate's callbacks, if Hibernate
  * releases its connection after each transaction. A callback that changes the current database must call

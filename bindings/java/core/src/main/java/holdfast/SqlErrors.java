@@ -5,6 +5,7 @@ import java.sql.SQLException;
 import java.util.Collections;
 import java.util.IdentityHashMap;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.regex.Matcher;
@@ -34,7 +35,7 @@ final class SqlErrors {
             new Refusal("^LK00[125]", "HF_STALE", ""),
             new Refusal("^(55P03|1205) .*take-over", "HF_BUSY", NAME_IN_USE),
             new Refusal("^(55P03|1205) ", "HF_BUSY", NAME_IN_USE + TAKE_OVER),
-            new Refusal("^LK0(04|10|11|14|15|16)", "HF_ETRANSACTION", ""),
+            new Refusal("^LK0(04|10|11|14|15|17)", "HF_ETRANSACTION", ""),
             new Refusal("^1449 ", "HF_ETRANSACTION", "; create that account, and grant it rights on this database"),
             new Refusal(
                     "^(25006|1792) |^S1009 Connection is read-only",
@@ -66,7 +67,30 @@ final class SqlErrors {
                 return HoldfastException.of(refusal.code(), firstLine(error) + refusal.advice(), error);
             }
         }
-        return HoldfastException.of("HF_EREFUSED", error.getMessage(), error);
+        boolean isOutage = reportsLoss(error) || "08001".equals(error.getSQLState());
+        return HoldfastException.of(isOutage ? "HF_EUNREACHABLE" : "HF_EREFUSED", error.getMessage(), error);
+    }
+
+    /** Adds the likely reason if holdfast_end_work or its table is missing or denied, although the lock was taken. */
+    static RuntimeException explainProof(RuntimeException error) {
+        String outOfReach = "1044|1046|1109|1142|1146|1305|1370|42501|42883";
+        if (!(error.getCause() instanceof SQLException cause)
+                || !numberOf(cause).matches(outOfReach)) return error;
+        String text =
+                "cannot prove that the work has kept its lock; if it has chosen another database, schema or role, "
+                        + "it must switch back before it returns: ";
+        return HoldfastException.of("HF_ETRANSACTION", text + error.getMessage(), cause);
+    }
+
+    /**
+     * Reports a commit that may have been sent. The cause is the driver's error if there is one, because rules for
+     * retries may look for Spring's exceptions among the causes.
+     */
+    static HoldfastException inDoubt(Throwable error) {
+        Throwable cause = Objects.requireNonNullElse(find(error, any -> true), error);
+        String text =
+                "the commit may or may not have succeeded; repeat a call that has a key, or else look at the data: ";
+        return HoldfastException.of("HF_EINDOUBT", text + firstLine(cause), cause);
     }
 
     /** Returns the conflict with another transaction that has caused this error, or null if there is none. */
@@ -98,12 +122,6 @@ final class SqlErrors {
                 || numberOf(error).matches("1927|2006|2013")
                 || firstLine(error).contains("server conn crashed")
                 || (error.getSQLState() == null && firstLine(error).equals("Connection is closed"));
-    }
-
-    /** Tells whether MySQL lacks or denies a routine or a table, as it does after the USE of another database. */
-    static boolean isOutOfReach(HoldfastException error) {
-        return error.getCause() instanceof SQLException cause
-                && numberOf(cause).matches("1044|1046|1109|1142|1146|1305|1370");
     }
 
     /** Returns the schema's code, such as LK001, or else the server's. A wrapper may have kept only the message. */

@@ -2,12 +2,17 @@
 package holdfast;
 
 import java.lang.System.Logger.Level;
+import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import javax.sql.DataSource;
 
 /**
  * One call's part in take-over. MySQL logs nothing about it, and shows a blocker only outside a transaction.
@@ -18,9 +23,17 @@ record TakeOver(Tally tally, List<String> names) {
     /** In milliseconds. */
     static final long SHORTEST_SILENCE = 1000;
 
+    /** In milliseconds, how long a call waits for a look through a pool, which its fellow waiters may fill. */
+    static final long PATIENCE = 1000;
+
     private static final String ENDED = "if take-over is on, it may have ended this transaction because it was silent: "
             + "see docs/operation/take-over.md";
     private static final Pattern REPORT = Pattern.compile("take-over has ended[^;\\n]*");
+
+    /** Each future tells whether its look has ended a holder. */
+    private static final Map<Request, CompletableFuture<Boolean>> QUEUED = new ConcurrentHashMap<>();
+
+    private record Request(DataSource pool, String catalog, List<String> rows) {}
 
     /** Adds a note to the error of a lost connection. The message of another library's error cannot be changed. */
     static void noteEnded(Throwable error) {
@@ -28,7 +41,7 @@ record TakeOver(Tally tally, List<String> names) {
         boolean showsInRollback = Stream.of(error.getSuppressed()).anyMatch(SqlErrors::isLostConnection);
         if (!showsInRollback && !SqlErrors.isLostConnection(error)) return;
         if (error instanceof HoldfastException own) own.note = ENDED;
-        else error.addSuppressed(HoldfastException.of("HF_EREFUSED", ENDED));
+        else error.addSuppressed(HoldfastException.of("HF_EUNREACHABLE", ENDED));
     }
 
     /** Runs statements that may take over. PostgreSQL reports that in a warning, and MySQL in an error. */
@@ -57,11 +70,6 @@ record TakeOver(Tally tally, List<String> names) {
         if (report.find()) note(report.group());
     }
 
-    private void noteIfEnded(Database database) {
-        String report = database.send("SELECT @holdfast_ended AS v");
-        if (report != null) note(report);
-    }
-
     private void note(String report) {
         tally.count(Figure.TAKE_OVERS);
         String line = report + ", while this program waited for " + Names.show(names);
@@ -73,23 +81,60 @@ record TakeOver(Tally tally, List<String> names) {
         return error.getCause() instanceof SQLException cause && "45205".equals(cause.getSQLState());
     }
 
-    /** Ends the transaction of an earlier holder that is silent, so that the next call passes. */
-    void endSilent(Database database, String stamp) {
-        try {
-            database.send("CALL holdfast_end_silent('" + stamp + "')");
-            noteIfEnded(database);
-        } catch (HoldfastException e) {
+    /**
+     * Looks for silent holders of these stamps or digests once the waiter's transaction has ended, so that the next
+     * call passes. It uses the waiter's connection, unless Hibernate has returned that to its pool by then.
+     */
+    void lookAtEnd(LockedRows waiter, List<String> rows) {
+        Database database = waiter.database;
+        Request request = new Request(Framework.CURRENT.poolOf(waiter.dataSource), database.catalog(), rows);
+        waiter.atEnd(() -> {
+            try {
+                if (!database.connection.isClosed()) look(database, request);
+                else if (request.pool != null) queue(request);
+            } catch (SQLException | RuntimeException e) {
+                warnOfFailure(e);
+            }
+        });
+    }
+
+    /** Returns whether a look has ended a holder in time. If the pool is full, the look comes after the call. */
+    boolean lookThrough(DataSource source, String catalog, List<String> rows) {
+        DataSource pool = Framework.CURRENT.poolOf(source);
+        if (pool == null) return false;
+        CompletableFuture<Boolean> hasEnded = queue(new Request(pool, catalog, rows));
+        Interrupts.awaitUntil(hasEnded, Deadline.in(PATIENCE));
+        return hasEnded.getNow(false);
+    }
+
+    private CompletableFuture<Boolean> queue(Request request) {
+        return QUEUED.computeIfAbsent(request, key -> {
+            CompletableFuture<Boolean> answer = new CompletableFuture<>();
+            Daemons.start("holdfast-take-over", () -> answer.complete(borrowAndLook(request)));
+            return answer;
+        });
+    }
+
+    private boolean borrowAndLook(Request request) {
+        try (Connection connection = request.pool.getConnection()) {
+            return look(new Database(connection), request);
+        } catch (SQLException | RuntimeException e) {
             warnOfFailure(e);
+            return false;
+        } finally {
+            QUEUED.remove(request);
         }
     }
 
-    /** Ends the silent holders of transaction locks. The list is the first argument of holdfast_lock. */
-    void endSilentHolders(Database database, String list) {
-        database.send("CALL holdfast_end_silent_holders(" + list + ")");
-        noteIfEnded(database);
+    private boolean look(Database database, Request request) {
+        String call = "CALL holdfast_end_silent('" + String.join(",", request.rows) + "')";
+        database.inCatalog(request.catalog, () -> database.sendPromptly(call));
+        String report = database.sendPromptly("SELECT @holdfast_ended AS v");
+        if (report != null) note(report);
+        return report != null;
     }
 
-    static void warnOfFailure(Throwable error) {
+    private static void warnOfFailure(Throwable error) {
         EventLog.FAILED_TAKE_OVERS.write("take-over has failed: " + error.getMessage());
     }
 }

@@ -3,9 +3,9 @@ package holdfast;
 
 /** Who has begun a transaction, which decides how its locks are proved before the commit. */
 enum TransactionOwner {
-    /** The application, whose work may roll back as its last step. */
+    /** The application, which may have set savepoints before the first lock. */
     CALLER,
-    /** A call with only transaction locks, whose work must not end the transaction. */
+    /** A call with only transaction locks, which are the transaction's first step. */
     HOLDFAST,
     /** A call whose {@link OwnedScope} has a proof of its own. */
     SCOPE

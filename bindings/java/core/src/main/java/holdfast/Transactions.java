@@ -31,8 +31,8 @@ import javax.sql.DataSource;
  *   <li>{@code HF_EINVALID}: An argument is wrong, an option does not apply, or the result cannot be stored.
  * </ul>
  *
- * <p>If the connection breaks during the commit, the work may have been committed. A call with a key is safe to repeat.
- * {@link HoldfastException#isInDoubt} recognises that case.
+ * <p>If the connection breaks during the commit, the work may have been committed, and the code is {@code HF_EINDOUBT}.
+ * A call with a key is safe to repeat.
  *
  * @param <X> the transaction that the work gets
  */

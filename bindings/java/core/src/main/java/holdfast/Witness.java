@@ -17,16 +17,14 @@ record Witness(String id, String catalog) {
         if (!id.equals(database.send("SELECT txid_current() AS v"))) throw notCommitted();
     }
 
-    /** Fails with HF_ETRANSACTION if the transaction has not committed, and with HF_EREFUSED if that is unknown. */
+    /** Fails with HF_ETRANSACTION if the transaction has not committed, and with HF_EINDOUBT if that is unknown. */
     void requireCommitted(Connection own, DataSource dataSource) {
         boolean isCommitted;
         // Hibernate may have given the connection back to its pool.
         try (Connection other = own.isClosed() ? dataSource.getConnection() : null) {
             isCommitted = askInTransaction(other == null ? own : other);
         } catch (SQLException | RuntimeException e) {
-            String text = "the work may have been committed, but the database has not confirmed that; "
-                    + "repeat a call that has a key, or else look at the data: ";
-            throw Doubt.note(HoldfastException.of("HF_EREFUSED", text + SqlErrors.firstLine(e), e));
+            throw SqlErrors.inDoubt(e);
         }
         if (!isCommitted) throw notCommitted();
     }
@@ -44,14 +42,9 @@ record Witness(String id, String catalog) {
         }
     }
 
-    /** Only the second routine can tell a missing row from a server that lags. */
     private boolean askMysql(Database database) {
-        return isFoundBy("holdfast_confirm", database) || isFoundBy("holdfast_recheck", database);
-    }
-
-    private boolean isFoundBy(String routine, Database database) {
         try {
-            database.inCatalog(catalog, () -> database.send("CALL " + routine + "('" + id + "')"));
+            database.inCatalog(catalog, () -> database.send("CALL holdfast_confirm('" + id + "')"));
             return true;
         } catch (HoldfastException e) {
             if (SqlErrors.isRefusal(e, "LK013")) return false;

@@ -45,17 +45,23 @@ final class WriteWatch {
         }
     }
 
-    /** The savepoint keeps a refusal from failing the application's transaction. */
+    /** On PostgreSQL, a savepoint keeps a refusal from failing the application's transaction. */
     private static long count(Database database) {
+        if (database.isMysql) return sumOf(database, MYSQL_STATEMENTS);
         Savepoint savepoint = new Savepoint(database);
         try {
-            Long count = database.query(database.isMysql ? MYSQL_STATEMENTS : POSTGRESQL_ROWS, WriteWatch::sum);
+            long count = sumOf(database, POSTGRESQL_ROWS);
             savepoint.release();
-            return count == null ? UNKNOWN : count;
+            return count;
         } catch (HoldfastException e) {
             savepoint.undo(e);
             throw e;
         }
+    }
+
+    private static long sumOf(Database database, String query) {
+        Long sum = database.query(query, WriteWatch::sum);
+        return sum == null ? UNKNOWN : sum;
     }
 
     private static long sum(ResultSet rows) throws SQLException {

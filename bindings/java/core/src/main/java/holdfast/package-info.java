@@ -57,11 +57,11 @@ package holdfast;
  *     guards and marks              OnceIn, Scope, Witness
  *     transaction locks             LockIn, LockedRows, TransactionOwner
  *     protected tables on MySQL     Permission
- *     take-over                     TakeOver, HolderWatch
+ *     take-over                     TakeOver
  *
  * The application's database
  *     statements and errors         Database, Savepoint, Packets, Schema, SqlErrors
- *     drivers, pools and proxies    Connectors, PoolLimits, Wrappers, Shards
+ *     drivers, pools and proxies    PoolLimits, Wrappers, Shards
  *
  * The agent
  *     the protocol                  Agents, Agent, Conversation, Lease, Reply
@@ -78,7 +78,7 @@ package holdfast;
  *     stored results                Codec, Results, JsonText, Difference
  *
  * The base
- *     errors                        HoldfastException, Doubt
+ *     errors                        HoldfastException
  *     threads and time              Daemons, Inbox, Interrupts, VirtualThreads, Deadline
  *     texts and the system          Json, Utf8, Platform
  *
@@ -86,6 +86,6 @@ package holdfast;
  * others learn of the transaction around a call from Framework and OpenTransaction, and of optional libraries from
  * Libraries. These three belong to no group.
  *
- * A few classes reach upwards. Store uses PoolWaits, Refresh uses Grant, and the two classes for errors use SqlErrors.
+ * A few classes reach upwards. Store uses PoolWaits, Refresh uses Grant, and HoldfastException uses SqlErrors.
  * The metrics name what they observe, such as Store, Grant and Agent.
  */

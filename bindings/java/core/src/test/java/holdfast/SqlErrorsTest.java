@@ -33,7 +33,8 @@ class SqlErrorsTest {
     @MethodSource("vectors")
     void theCodeAndTheAdvice(JsonNode vector) {
         HoldfastException error = errorOf(vector);
-        assertEquals(vector.hasNonNull("code") ? textOf(vector, "code") : "HF_EREFUSED", error.code());
+        String otherwise = textOf(vector, "next").equals("note take-over") ? "HF_EUNREACHABLE" : "HF_EREFUSED";
+        assertEquals(vector.hasNonNull("code") ? textOf(vector, "code") : otherwise, error.code());
         String text = error.getMessage().toLowerCase(Locale.ROOT);
         assertTrue(text.contains(textOf(vector, "advice")), text);
         assertFalse(vector.has("wrong_advice") && text.contains(textOf(vector, "wrong_advice")), text);
