@@ -324,7 +324,8 @@ class JdbcTransactionsTest extends Bank {
 
     @Test
     void onceInNestsDeeplyAndOutlastsAnInnerFailure() throws Exception {
-        assertEquals("paid", transactions.run(id, transaction -> nest(transaction, 12)));
+        if (!SERVER.isPostgresql()) assertCode("HF_ETRANSACTION", () -> transactions.run(id, each -> nest(each, 9)));
+        assertEquals("paid", transactions.run(id, transaction -> nest(transaction, SERVER.isPostgresql() ? 12 : 8)));
         assertEquals(1, balance(id));
     }
 

@@ -167,7 +167,8 @@ public final class Jdbc {
     /**
      * For an open transaction: runs the work in it, unless an earlier run of this key has committed, and returns the
      * result of that one run. It needs no store, since a row commits with the work. A result that another language has
-     * stored as JSON comes back as the text of that JSON.
+     * stored as JSON comes back as the text of that JSON. On MySQL, at most eight such calls can be nested, and a
+     * result may take half of {@code max_allowed_packet}.
      *
      * <p>If the work fails, its statements are rolled back, and the transaction can go on. But a deadlock on MySQL ends
      * the whole transaction, and so does a commit or a rollback in the work. Then the code is {@code HF_RETRY} or
