@@ -67,8 +67,7 @@ func (t *transaction[T]) commit(ctx context.Context, e ending) error {
 	t.commitSent = true
 	err := e.commit(patient)
 	if err != nil && patient.Err() != nil {
-		return fmt.Errorf("%w: no answer came within %v after the context ended: %w",
-			ErrCommitUnknown, databaseWait, ctx.Err())
+		return inDoubt(fmt.Errorf("no answer came within %v after the context ended: %w", databaseWait, ctx.Err()))
 	}
 	if err != nil || e.confirm == nil {
 		return t.noteEnded(ctx, err)
@@ -85,7 +84,7 @@ func confirmCommit(ctx context.Context, ask asker, q question) error {
 	case errors.Is(err, errNotCommitted):
 		return fail("HF_ETRANSACTION", "%w", err)
 	default:
-		return fmt.Errorf("%w: the server has not confirmed it: %w", ErrCommitUnknown, err)
+		return inDoubt(fmt.Errorf("the server has not confirmed it: %w", withoutCode(err)))
 	}
 }
 

@@ -2,7 +2,10 @@
 
 package holdfast
 
-import "context"
+import (
+	"context"
+	"time"
+)
 
 // A Dialect names the SQL of a database server.
 type Dialect string
@@ -22,6 +25,8 @@ type Database[T any] struct {
 
 	// Begin begins a transaction that is not part of another one. The work gets tx, and Holdfast uses the session.
 	// Once Begin has returned, its context lasts until the transaction has ended, whatever the caller's context does.
+	// Add no timeout to it: on MySQL, a library that rolls back by itself leaves the connection with its permission to
+	// write protected rows.
 	//
 	// After a commit, Holdfast begins a second transaction, asks the server in it whether the first has committed, and
 	// rolls it back. Both contexts have the caller's values, and both transactions must be in the same database.
@@ -32,6 +37,9 @@ type Database[T any] struct {
 
 	// checkHandle, if set, refuses a handle that cannot begin a transaction of its own. It sends nothing.
 	checkHandle func() error
+
+	// timeout, if set, limits a transaction whose context has no deadline, in place of the library.
+	timeout time.Duration
 
 	// wrapWork, if set, calls the work for a library that keeps a context and errors in its transaction.
 	wrapWork func(ctx context.Context, tx T, work func(T) error) error

@@ -48,8 +48,8 @@ var (
 
 // These errors are failures of the store or the agent. A later call may succeed.
 var (
-	// ErrUnreachable means that the store has not answered in time, or that its server is read-only. Try later; the
-	// agent reconnects by itself.
+	// ErrUnreachable means that the store has not answered in time, or that its server is read-only. From [LockIn] and
+	// [OnceIn], it means that the transaction has lost its connection. Try later; the agent reconnects by itself.
 	ErrUnreachable = fail("HF_EUNREACHABLE", "the store does not answer")
 	// ErrNoQuorum means that too few of the store's servers or replicas have answered. Try later.
 	ErrNoQuorum = fail("HF_ENOQUORUM", "too few servers answer")
@@ -83,15 +83,27 @@ var (
 )
 
 // ErrCommitUnknown means that [Transact] has sent the commit, but has not learned whether it succeeded, as when the
-// connection breaks. It is wrapped together with the driver's error, and has no code. A call with a [Key] is safe to
+// connection breaks. Its code is HF_EINDOUBT, and its cause is the driver's error. A call with a [Key] is safe to
 // repeat. Without a key, look at the data first.
-var ErrCommitUnknown = errors.New("holdfast: the commit may or may not have succeeded")
+var ErrCommitUnknown = fail("HF_EINDOUBT", commitInDoubt)
+
+const commitInDoubt = "the commit may or may not have succeeded"
+
+func inDoubt(cause error) error { return fail("HF_EINDOUBT", commitInDoubt+": %w", cause) }
 
 // IsInDoubt reports whether err is [ErrCommitUnknown]. Holdfast's packages for other languages have the same test.
 func IsInDoubt(err error) bool { return errors.Is(err, ErrCommitUnknown) }
 
 func fail(code, format string, args ...any) error {
 	return &Error{code, fmt.Errorf(format, args...)}
+}
+
+// withoutCode returns the cause of an Error, for a new one that must not match the old code too.
+func withoutCode(err error) error {
+	if known, ok := err.(*Error); ok {
+		return known.cause
+	}
+	return err
 }
 
 // errNoAnswer is the error of a call whose context has ended while the store had yet to answer. A deadline that passes

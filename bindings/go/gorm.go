@@ -6,6 +6,7 @@ import (
 	"context"
 	"database/sql"
 	"reflect"
+	"time"
 )
 
 // FromGorm adapts a *gorm.DB on PostgreSQL, MySQL or MariaDB. The work gets a *gorm.DB that is inside the transaction
@@ -30,6 +31,7 @@ func FromGorm[T gormDB[T]](db T, options ...*sql.TxOptions) Database[T] {
 			}
 			return checkTxOptions(len(options))
 		},
+		timeout: unsafeGormTimeout(db),
 		wrapWork: func(ctx context.Context, tx T, work func(T) error) error {
 			handle := tx.WithContext(ctx)
 			if err := work(handle); err != nil {
@@ -95,6 +97,16 @@ func plainPool(pool any) (*sql.DB, bool) {
 	}
 	plain, ok := pool.(*sql.DB)
 	return plain, ok
+}
+
+// unsafeGormTimeout returns GORM's limit for a transaction, if Transact must apply it. Behind a plugin, the connection
+// is not ours, so GORM's rollback would return it to the pool with MySQL's permission to write.
+func unsafeGormTimeout[T gormDB[T]](db T) time.Duration {
+	if _, isPlain := plainPool(gormConnPool(db)); isPlain || gormDialect(db) != MySQLDialect {
+		return 0
+	}
+	timeout, _ := fieldAs[time.Duration](db, "DefaultTransactionTimeout")
+	return timeout
 }
 
 // pluginPool returns the *sql.DB behind a plugin's own pool, or nil if there is none.

@@ -52,8 +52,8 @@ func (g *Grant) Guard(ctx context.Context, tx Tx) (err error) {
 
 func (tx Tx) join(ctx context.Context, stamp string) error {
 	arguments := fmt.Sprintf("'%s', %d", stamp, databaseWait.Milliseconds())
-	if !tx.mysql {
-		return tx.exec(ctx, "SELECT holdfast_join("+arguments+")")
+	if tx.mysql {
+		return tx.exec(ctx, "CALL holdfast_join("+arguments+")")
 	}
-	return tx.exec(ctx, "CALL holdfast_join_v2("+arguments+", false)")
+	return tx.exec(ctx, "SELECT holdfast_join("+arguments+")")
 }

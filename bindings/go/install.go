@@ -24,6 +24,9 @@ var existingQuery string
 //go:embed schema/mysql_too_old.sql
 var tooOldQuery string
 
+//go:embed schema/mysql_replace.sql
+var replacement string
+
 // withoutNotice drops the first line of a copy, which says that the file is generated.
 func withoutNotice(file string) string {
 	_, text, _ := strings.Cut(file, "\n")
@@ -87,40 +90,74 @@ func (db Database[T]) install(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	text := strings.ReplaceAll(withoutNotice(string(schema)), "\r\n", "\n") // git may have changed the line ends
-	for _, statement := range strings.Split(text, "\n----\n") {
-		name := createdName.FindStringSubmatch(statement)
-		if name != nil && strings.Contains(existing, "<"+name[1]+">") {
-			continue
+	for _, statement := range statementsOf(string(schema)) {
+		switch name := createdName.FindStringSubmatch(statement); {
+		case name != nil && strings.Contains(existing, "<"+name[1]+">"):
+		case name != nil && strings.Contains(existing, "("+name[1]+")"):
+			err = db.inSession(ctx, func(session Session) error { return replace(ctx, session, name[1], statement) })
+		default:
+			err = db.Exec(ctx, statement)
 		}
-		if err := db.Exec(ctx, statement); err != nil {
+		if err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// existingNames lists what MySQL must not create again, because it would wait for open transactions.
-// It refuses a server that is too old for the schema.
-func (db Database[T]) existingNames(ctx context.Context) (string, error) {
+func statementsOf(file string) []string {
+	text := strings.ReplaceAll(withoutNotice(file), "\r\n", "\n") // git may have changed the line ends
+	return strings.Split(text, "\n----\n")
+}
+
+// replace puts the procedure that a statement creates in the place of an outdated one, on MySQL.
+func replace(ctx context.Context, session Session, name, creation string) error {
+	_, definition, _ := strings.Cut(creation, "CREATE PROCEDURE IF NOT EXISTS ")
+	steps, fill := statementsOf(replacement), strings.NewReplacer("NAME", name, "DEFINITION", definition)
+	for _, step := range steps {
+		if err := session.Exec(ctx, fill.Replace(step)); err != nil {
+			patient, cancel := patiently(ctx)
+			defer cancel()
+			_ = session.Exec(patient, fill.Replace(steps[len(steps)-1])) // it restores the session
+			return err
+		}
+	}
+	return nil
+}
+
+// existingNames lists what MySQL must not create again, because it would wait for open transactions, and what is
+// outdated. It refuses a server that is too old for the schema.
+func (db Database[T]) existingNames(ctx context.Context) (names string, err error) {
 	if db.Dialect != MySQLDialect || db.Begin == nil {
 		return "", nil
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel() // an adapter may keep its connection until then
-	_, session, err := db.Begin(ctx)
+	err = db.inSession(ctx, func(session Session) error {
+		answer, err := session.Query(ctx, withoutNotice(tooOldQuery))
+		if err != nil {
+			return err
+		}
+		if strings.Contains(answer, "MySQL") {
+			return fail("HF_EUNSUPPORTED", "%s", answer)
+		}
+		names, err = session.Query(ctx, withoutNotice(existingQuery))
+		return err
+	})
+	return names, err
+}
+
+// inSession begins a transaction only because that keeps the steps on one connection.
+func (db Database[T]) inSession(ctx context.Context, steps func(Session) error) error {
+	_, session, release, err := db.beginDetached(ctx)
 	if err != nil {
-		return "", err
+		return err
 	}
-	defer session.Rollback(ctx)
-	answer, err := session.Query(ctx, withoutNotice(tooOldQuery))
-	if err != nil {
-		return "", err
-	}
-	if strings.Contains(answer, "MySQL") {
-		return "", fail("HF_EUNSUPPORTED", "%s", answer)
-	}
-	return session.Query(ctx, withoutNotice(existingQuery))
+	defer release()
+	defer func() {
+		patient, cancel := patiently(ctx)
+		defer cancel()
+		_ = session.Rollback(patient)
+	}()
+	return steps(session)
 }
 
 // PruneGuards deletes expired marks, and guards that were unused for 8 days. Call it daily. It commits in batches, so

@@ -31,7 +31,7 @@ func readWithParts(t *testing.T, path string) []byte {
 func TestSchemasAreCopiesOfTheirSource(t *testing.T) {
 	sources := map[string]string{
 		"postgresql": "postgresql/schema", "mysql": "mysql/schema", "mysql_existing": "mysql/existing",
-		"mysql_too_old": "mysql/too_old",
+		"mysql_too_old": "mysql/too_old", "mysql_replace": "mysql/replace",
 	}
 	for name, path := range sources {
 		source := readWithParts(t, "src/guards/"+path+".sql")

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"math/rand"
 	"reflect"
 	"slices"
 	"strings"
@@ -18,22 +19,24 @@ import (
 const (
 	lockSavepoint = "holdfast_lock"
 	nameMax       = 1024
+	noTag         = "-"
 )
-
-var errEndedAfterWait = fail("HF_ETRANSACTION", "the wait has timed out, and the transaction has ended; begin again")
 
 // LockIn locks the names until tx ends, and then runs work. It needs no store, since the database itself holds these
 // transaction locks. The database needs the schema of [InstallGuards]. A name has 1 to 1,024 bytes of UTF-8, and a
 // transaction may lock it again. Read what the locks protect only after you have them.
 //
-// LockIn returns the work's error as it is, and leaves the commit or the rollback to the caller. On MySQL, if the work
-// returns nil although the transaction has lost its locks, LockIn rolls tx back and returns [ErrTransaction], or
-// [ErrRetry] if it can see a conflict. On PostgreSQL, the driver's Commit reports a transaction that has failed.
+// LockIn returns the work's error, and leaves the commit or the rollback to the caller. If the work returns nil, LockIn
+// proves that the transaction still has its locks. So the work must neither commit, nor roll back, nor ignore an error
+// that ends the transaction, nor leave rows unread. Without that proof, LockIn rolls tx back and returns
+// [ErrTransaction], or [ErrRetry] after a conflict, or [ErrUnreachable] if the server has not answered. Inside
+// [Transact], that error may come from Transact instead.
 //
-// The work may be nil, but a protected table on MySQL accepts writes only while the work runs. There is one exception:
-// with the context and the transaction that [Transact] gives to its work, a call without work permits writes until that
-// transaction ends. With protected tables on MySQL, begin your own transactions with [context.WithoutCancel]. A
-// cancellation would otherwise return the connection to its pool before LockIn can end the permission to write.
+// The work may be nil, but a protected table on MySQL accepts writes only while the work runs. Outside Transact, it
+// also needs a ctx that cannot be cancelled: begin the transaction and call LockIn with [context.WithoutCancel], and
+// give the request's context to the statements. After a cancellation, database/sql would return the connection to its
+// pool before LockIn can end the permission to write. If the transaction ends during the work all the same, the server
+// closes the connection.
 //
 // The options are [Wait], by default 10 s, and [TakeOverThrough]. If the wait ends first, LockIn returns [ErrBusy], and
 // the transaction can go on. A deadlock, or a snapshot that has missed a holder, gives [ErrRetry], which [Retries]
@@ -47,10 +50,7 @@ func LockIn(ctx context.Context, tx Tx, names []string, work func() error, optio
 	if tx.mysql {
 		return l.runOnMySQL(ctx, work)
 	}
-	if err := l.takeOnPostgres(ctx); err != nil || work == nil {
-		return err
-	}
-	return work() // it needs no proof, because the drivers fail the commit of a failed transaction
+	return l.runOnPostgres(ctx, work)
 }
 
 // A transactionLock has the checked arguments of LockIn.
@@ -91,26 +91,10 @@ func digestsOf(names []string) (digests []string, err error) {
 	return slices.Compact(digests), nil
 }
 
-// literal returns the names as the routines take them, in a form that no charset can change.
-func (l transactionLock) literal() string {
-	return "'#holdfast-digests:" + strings.Join(l.digests, ",") + "'"
-}
+// list returns the names as the routines take them, in a form that no charset can change.
+func (l transactionLock) list() string { return strings.Join(l.digests, ",") }
 
-// knownPool returns the pool of the transaction's database, or nil.
-func (l transactionLock) knownPool(ctx context.Context) *sql.DB {
-	if l.pool != nil {
-		return l.pool
-	}
-	if l.tx.pool != nil {
-		if pool, err := l.tx.pool(); err == nil {
-			return pool
-		}
-	}
-	if outer := enclosingOf(ctx); outer != nil && outer.mysql != nil {
-		return outer.mysql.pool
-	}
-	return nil
-}
+func newTag() string { return fmt.Sprintf("%016x%016x", rand.Uint64(), rand.Uint64()) }
 
 // countWait runs the step that takes the locks, and counts its time as a wait.
 func (l transactionLock) countWait(ctx context.Context, take func() error) error {
@@ -121,71 +105,61 @@ func (l transactionLock) countWait(ctx context.Context, take func() error) error
 	return err
 }
 
+func (l transactionLock) runOnPostgres(ctx context.Context, work func() error) error {
+	if work == nil || l.tx.enclosing() != nil { // Transact has its own proof
+		err := l.takeOnPostgres(ctx, fmt.Sprintf("holdfast_lock('#holdfast-digests:%s', %d)", l.list(), l.wait))
+		if err != nil || work == nil {
+			return err
+		}
+		return work()
+	}
+	tag := newTag()
+	if err := l.takeOnPostgres(ctx, fmt.Sprintf("holdfast_begin_work('%s', '%s', %d)", tag, l.list(), l.wait)); err != nil {
+		return err
+	}
+	if err := work(); err != nil {
+		return err
+	}
+	return l.endWork(ctx, fmt.Sprintf("SELECT holdfast_end_work('%s')", tag))
+}
+
 // takeOnPostgres uses a savepoint, because a timeout would otherwise fail the whole transaction.
-func (l transactionLock) takeOnPostgres(ctx context.Context) error {
-	const statements = "SAVEPOINT %[1]s; SELECT holdfast_lock(%[2]s, %[3]d); RELEASE SAVEPOINT %[1]s"
-	err := l.countWait(ctx, func() error {
-		return l.tx.exec(ctx, fmt.Sprintf(statements, lockSavepoint, l.literal(), l.wait))
-	})
-	if errors.Is(err, ErrBusy) && !l.tx.undo(ctx, lockSavepoint) {
-		err = errEndedAfterWait
+func (l transactionLock) takeOnPostgres(ctx context.Context, routine string) error {
+	const statements = "SAVEPOINT %[1]s; SELECT %[2]s; RELEASE SAVEPOINT %[1]s"
+	err := l.countWait(ctx, func() error { return l.tx.exec(ctx, fmt.Sprintf(statements, lockSavepoint, routine)) })
+	if errors.Is(err, ErrBusy) {
+		if failure := l.tx.undo(ctx, lockSavepoint); failure != nil {
+			err = fail(codeOfLoss(failure), "the wait has timed out, and the transaction has ended: %w", withoutCode(failure))
+		}
 	}
 	return l.failWith(ctx, err)
 }
 
-func (l transactionLock) runOnMySQL(ctx context.Context, work func() error) (err error) {
-	p, err := l.takeOnMySQL(ctx, work != nil)
-	if err != nil {
-		return l.failWith(ctx, err)
-	}
-	if work == nil {
-		leaveWithOnce(p)
+// endWork sends the call of holdfast_end_work, even after ctx has ended. After an error, it has rolled back.
+func (l transactionLock) endWork(ctx context.Context, call string) error {
+	patient, cancel := patiently(ctx)
+	defer cancel()
+	err := l.tx.exec(patient, call)
+	if err == nil {
 		return nil
 	}
-	hasSucceeded := false
-	defer func() {
-		if errOfLeave := p.leave(ctx, hasSucceeded); err == nil {
-			err = errOfLeave
-		}
-	}()
-	err = work()
-	hasSucceeded = err == nil
-	return err
-}
-
-// takeOnMySQL asks for the permission to write only if the end of a work, or else Transact, will take it back.
-func (l transactionLock) takeOnMySQL(ctx context.Context, hasWork bool) (p *permission, err error) {
-	permits := hasWork
-	if !hasWork {
-		if permits, err = enclosingOf(ctx).revokesIn(ctx, l.tx); err != nil {
-			return nil, err
-		}
-	}
-	p = newPermission(l, permits)
-	err = l.withTakeOver(ctx, func() error {
-		return l.countWait(ctx, func() error { return p.enter(ctx) })
-	})
-	if errors.Is(err, ErrBusy) { // after any other error, the rollback ends the permission
-		if errOfLeave := p.leave(ctx, false); errOfLeave != nil {
-			return nil, errOfLeave
-		}
-	}
-	return p, err
-}
-
-// errLost explains the failure of a statement that follows the wait or the work.
-func (l transactionLock) errLost(cause error) error {
-	code, advice := "HF_ETRANSACTION", "the work of LockIn must neither commit, nor roll back, nor ignore an error"
+	code, advice := codeOfLoss(err), "the work of LockIn must neither commit, nor roll back, nor ignore an error"
 	switch {
-	case isConflict(cause):
-		code, advice = "HF_RETRY", "begin again"
-	case isLostConnection(cause):
-		advice = endedNote
+	case patient.Err() != nil:
+		code, advice = "HF_EUNREACHABLE", fmt.Sprintf("the server has not answered within %v", databaseWait)
+	case code == "HF_EUNREACHABLE":
+		advice = "the connection has broken, or the work has left rows unread; " + endedNote
+	case code == "HF_RETRY":
+		advice = "begin again"
+	case isMissingOrDenied(err):
+		advice = "if the work switches to another database, it must switch back before it returns"
 	}
-	if known := (*Error)(nil); errors.As(cause, &known) {
-		cause = known.cause
+	_ = l.tx.rollback()
+	if ctx.Err() != nil {
+		return ctx.Err()
 	}
-	return fail(code, "the transaction that locks %s has ended or failed: %w; %s", listNames(l.names), cause, advice)
+	const lost = "the transaction that locks %s has ended or failed: %w; %s"
+	return fail(code, lost, listNames(l.names), withoutCode(err), advice)
 }
 
 // failWith names the locks in an error, which may be nil. Unless they were only busy, it rolls back: after a deadlock

@@ -62,63 +62,14 @@ func (tx Tx) rowName(ctx context.Context, key string) (string, error) {
 }
 
 // closeOnMySQL sends the result in hexadecimal, because the server may convert a parameter as if it were text.
-// A large result might then exceed max_allowed_packet, so it is a parameter after all, and its digest is checked first.
 func (m *mark) closeOnMySQL(ctx context.Context, stored []byte) error {
-	const largestInHex = 256 << 10
-	if len(stored) <= largestInHex {
-		return m.closeWith(ctx, fmt.Sprintf("X'%x'", stored))
+	call := fmt.Sprintf("CALL holdfast_close('%s', '%s', '%x')", m.nonce, m.hexKey(), stored)
+	err := checkPacket(ctx, txSender{m.tx}, len(call))
+	if err == nil {
+		err = m.tx.exec(ctx, call)
 	}
-	ask := func(statement string) (answer string, err error) {
-		err = m.tx.queryRow(ctx, statement).Scan(&answer)
-		return answer, err
-	}
-	if err := checkPacket(len(stored), ask); err != nil {
-		return err
-	}
-	var arrived string
-	var fitsInHex bool
-	query := fmt.Sprintf("SELECT SHA2(?, 256), COALESCE(LENGTH(HEX(REPEAT(X'00', %d))), 0) > 0", len(stored))
-	if err := m.tx.queryRow(ctx, query, stored).Scan(&arrived, &fitsInHex); err != nil {
-		return translate(err)
-	}
-	if arrived != fmt.Sprintf("%x", sha256.Sum256(stored)) {
-		return fail("HF_EINVALID", "the connection would change this large result; "+
-			"give character_set_client and character_set_connection the same value")
-	}
-	if !fitsInHex {
-		return m.closeLarge(ctx, stored)
-	}
-	return m.closeWith(ctx, "?", stored)
-}
-
-// closeWith stores the bytes that an expression in SQL gives.
-func (m *mark) closeWith(ctx context.Context, expression string, args ...any) error {
-	call := fmt.Sprintf("CALL holdfast_close('%s', '%s', HEX(%s))", m.nonce, m.hexKey(), expression)
-	if err := m.tx.exec(ctx, call, args...); err != nil {
-		return err
-	}
-	m.isOpen = false
-	return nil
-}
-
-// closeLarge is for MariaDB, whose HEX stops at max_allowed_packet, so that only holdfast_complete can store a larger
-// result. That routine needs a mark of holdfast_try_once, which replaces only an expired one. So that one statement
-// runs at the last second of the server's clock. holdfast_complete then sets the expiry by the true time.
-func (m *mark) closeLarge(ctx context.Context, stored []byte) error {
-	const reopen = "SET STATEMENT timestamp = 2147483647 FOR CALL holdfast_try_once(%s, '%s', %d, %d)"
-	if err := m.closeWith(ctx, fmt.Sprintf("X'%x'", emptyResult())); err != nil {
-		return err
-	}
-	name, err := m.tx.rowName(ctx, m.key)
-	if err != nil {
-		return err
-	}
-	job := fmt.Sprintf("CONVERT(X'%x' USING utf8mb4)", name)
-	err = m.tx.exec(ctx, fmt.Sprintf(reopen, job, digest(m.req.Request), int64(m.req.Keep), int64(*m.req.Wait)))
-	if err != nil {
-		return err
-	}
-	return m.tx.exec(ctx, "CALL holdfast_complete("+job+", ?)", stored)
+	m.isOpen = err != nil
+	return err
 }
 
 // abandon takes a scope that was not closed off MySQL's list, which no rollback resets. A Transact around this call

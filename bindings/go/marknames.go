@@ -62,6 +62,16 @@ func (tx Tx) readGarbled(ctx context.Context, name string, req request) (outcome
 	return out, tx.exec(ctx, "ROLLBACK TO SAVEPOINT "+garbledSavepoint)
 }
 
+// storedOrNew takes the place of readGarbled on MariaDB, in a transaction that can have no savepoint.
+func (tx Tx) storedOrNew(ctx context.Context, garbled, name string) (string, error) {
+	const query = "SELECT COUNT(*) FROM holdfast_done WHERE name = X'%x' AND expires_at > UTC_TIMESTAMP(3)"
+	rows, err := txSender{tx}.Query(ctx, fmt.Sprintf(query, garbled))
+	if rows == "0" {
+		return name, nil
+	}
+	return garbled, err
+}
+
 // isGarbledName reports whether a name is the garbled name of another key in UTF-8, as "Ã©" is that of "é" in latin1.
 // Then the key "Ã©" must not use it, or the two keys would become one.
 func (tx Tx) isGarbledName(ctx context.Context, name string) (bool, error) {
@@ -112,6 +122,9 @@ func hashedName(key string) string {
 func (tx Tx) forgiveCharset(ctx context.Context, err error) error {
 	if !charsetRefusal.MatchString(serverCode(err)) {
 		return translate(err)
+	}
+	if tx.mysql {
+		return nil
 	}
 	return tx.exec(ctx, "ROLLBACK TO SAVEPOINT "+onceSavepoint)
 }

@@ -6,6 +6,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"reflect"
 	"sync"
@@ -13,25 +14,14 @@ import (
 
 const onceSavepoint = "holdfast_once"
 
-var inOnce sync.Map // from a transaction to its *onceRun
+var inOnce sync.Map // has the identity of each transaction in which a OnceIn runs
 
-// A onceRun has the permissions that LockIn has left in the work of OnceIn. Undoing that work can free their locks.
-type onceRun struct{ permissions []*permission }
-
-func leaveWithOnce(p *permission) {
-	if once, ok := inOnce.Load(p.tx.identity); ok && p.permits {
-		run := once.(*onceRun)
-		run.permissions = append(run.permissions, p)
-	}
-}
-
-func (r *onceRun) undo(ctx context.Context, tx Tx) bool {
-	for _, p := range r.permissions {
-		if p.leave(ctx, false) != nil {
-			return false
-		}
-	}
-	return tx.undo(ctx, onceSavepoint)
+// A onceRun is one call of OnceIn.
+type onceRun struct {
+	tx           Tx
+	req          request
+	hasSavepoint bool // MariaDB refuses one after a read of an Aria table
+	mayHaveMark  bool
 }
 
 // OnceIn is for an open transaction. It runs work in tx, unless an earlier run of this key has committed, and returns
@@ -40,8 +30,9 @@ func (r *onceRun) undo(ctx context.Context, tx Tx) bool {
 // Where you can begin the transaction yourself, prefer [Transact] with a [Key], which also checks the commit.
 //
 // If work fails, its statements are rolled back, its error is returned, and the transaction can go on. But a deadlock
-// on MySQL, a broken connection, or a commit or rollback in the work ends the whole transaction. OnceIn then wraps
-// the error in [ErrRetry] or [ErrTransaction], and rolls tx back, so that its Commit fails.
+// on MySQL, a broken connection, or a commit or rollback in the work ends the whole transaction. So does any failure
+// on MariaDB after a read of an Aria table, which rules savepoints out. OnceIn then wraps the error in [ErrRetry],
+// [ErrUnreachable] or [ErrTransaction], and rolls tx back, so that its Commit fails.
 //
 // If ctx has ended when the work returns, the work counts as failed even if it returns nil.
 //
@@ -59,53 +50,82 @@ func OnceIn(ctx context.Context, tx Tx, key string, work func() ([]byte, error),
 	if err := tx.check(); err != nil {
 		return nil, err
 	}
-	run := new(onceRun)
-	if _, busy := inOnce.LoadOrStore(tx.identity, run); busy {
+	if _, busy := inOnce.LoadOrStore(tx.identity, true); busy {
 		return nil, fail("HF_ETRANSACTION", "a transaction can run only one OnceIn at a time")
 	}
 	defer inOnce.Delete(tx.identity)
-	return tx.inSavepoint(ctx, run, func() ([]byte, error) { return tx.runOnce(ctx, key, work, req) })
+	run := &onceRun{tx: tx, req: req}
+	return run.inSavepoint(ctx, func() ([]byte, error) { return run.markAndWork(ctx, key, work) })
 }
 
 // inSavepoint undoes the statements of step if it fails or panics.
-func (tx Tx) inSavepoint(ctx context.Context, run *onceRun, step func() ([]byte, error)) (result []byte, err error) {
-	if err := tx.exec(ctx, "SAVEPOINT "+onceSavepoint); err != nil {
+func (r *onceRun) inSavepoint(ctx context.Context, step func() ([]byte, error)) (result []byte, err error) {
+	const noSavepoints = "Error 1178"
+	err = r.tx.exec(ctx, "SAVEPOINT "+onceSavepoint)
+	if err != nil && serverCode(err) != noSavepoints {
 		return nil, err
 	}
+	r.hasSavepoint = err == nil
 	isKept := false
 	defer func() {
-		if !isKept && !run.undo(ctx, tx) && err != nil {
-			err = errTransactionLost(err)
+		if isKept {
+			return
+		}
+		if failure := r.undo(ctx); failure != nil && err != nil {
+			err = errTransactionLost(err, failure)
 		}
 	}()
 	result, err = step()
-	if err == nil {
-		err = tx.exec(ctx, "RELEASE SAVEPOINT "+onceSavepoint)
+	if err == nil && r.hasSavepoint {
+		err = r.tx.exec(ctx, "RELEASE SAVEPOINT "+onceSavepoint)
 	}
 	isKept = err == nil
 	return result, err
 }
 
-func errTransactionLost(cause error) error {
-	code, advice := "HF_ETRANSACTION", "so begin again"
-	if isConflict(cause) {
-		code = "HF_RETRY"
-	} else if !isLostConnection(cause) {
+var errNoSavepoint = errors.New("MariaDB sets no savepoint after a read of an Aria table")
+
+// undo returns an error if it has had to roll the whole transaction back.
+func (r *onceRun) undo(ctx context.Context) error {
+	switch {
+	case r.hasSavepoint:
+		return r.tx.undo(ctx, onceSavepoint)
+	case r.mayHaveMark:
+		_ = r.tx.rollback()
+		return errNoSavepoint
+	}
+	return nil
+}
+
+func errTransactionLost(cause, errOfUndo error) error {
+	code, advice := codeOfLoss(cause), "so begin again"
+	switch {
+	case code != "HF_ETRANSACTION":
+	case errOfUndo == errNoSavepoint:
+		advice = "because " + errOfUndo.Error()
+	case isLostConnection(errOfUndo):
+		code = "HF_EUNREACHABLE"
+	default:
 		advice = "and some of its writes may have committed"
 	}
 	return fail(code, "the whole transaction has ended, not only this OnceIn, %s: %w", advice, cause)
 }
 
-func (tx Tx) runOnce(ctx context.Context, key string, work func() ([]byte, error), req request) ([]byte, error) {
-	name, garbled, err := tx.markNames(ctx, key)
+func (r *onceRun) markAndWork(ctx context.Context, key string, work func() ([]byte, error)) ([]byte, error) {
+	name, garbled, err := r.tx.markNames(ctx, key)
+	if err == nil && garbled != "" && !r.hasSavepoint {
+		name, err = r.tx.storedOrNew(ctx, garbled, name)
+		garbled = ""
+	}
 	if err != nil {
 		return nil, err
 	}
-	m := &mark{tx: tx, req: req}
+	m := &mark{tx: r.tx, req: r.req}
 	defer m.abandon(ctx)
 	out, err := m.open(ctx, name)
+	r.mayHaveMark = !out.wasDone && !errors.Is(err, ErrBusy) && !errors.Is(err, ErrMismatch)
 	if err == nil && !out.wasDone && garbled != "" {
-		out, err = tx.readGarbled(ctx, garbled, req)
+		out, err = r.tx.readGarbled(ctx, garbled, r.req)
 	}
 	if err != nil {
 		return nil, meterIn(ctx).countRefusal(err)

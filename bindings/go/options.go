@@ -110,12 +110,13 @@ func Lazy() Option { return func(r *request) { r.Lazy = true } }
 // default is 10 s.
 func Wait(d time.Duration) Option { return func(r *request) { r.Wait = pointer(millis(max(d, 0))) } }
 
-// TakeOverThrough gives [LockIn] a pool of the transaction's database. On MySQL, take-over needs a second connection to
-// end a silent holder. If the pool is full, it raises the pool's limit by one while it opens that connection. The
-// option is not needed with [Gorm] or inside [Transact], and has no effect on PostgreSQL.
+// TakeOverThrough gives [LockIn] a pool of the transaction's database. On MySQL, take-over needs a connection without a
+// transaction to end a silent holder. After a wait in vain, LockIn borrows one from this pool. If it ends a holder within
+// a second, it waits once more. Otherwise it returns [ErrBusy], and its request stays in the pool's queue. So a pool
+// that the waiters cannot fill is quickest. The option has no effect on PostgreSQL.
 //
-// Inside a Transact with your own adapter or a wrapped pool, Holdfast finds no second connection. The call then returns
-// [ErrBusy] and ends the silent holder after its own transaction, so that the next call passes.
+// With [Gorm] or inside [Transact], take-over works without this option: the call returns ErrBusy, and a later one
+// passes. Inside a Transact with your own adapter or a wrapped pool, that needs a [Wait] that ends before the context.
 func TakeOverThrough(pool *sql.DB) Option { return func(r *request) { r.TakeOverThrough = pool } }
 
 // Fair is an option of locks. It serves the waiters in the order of their arrival.

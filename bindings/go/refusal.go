@@ -12,7 +12,7 @@ import (
 
 var conflict = regexp.MustCompile(`^(40001|40P01|LK008|Error (1213|1020|31008)\b)`)
 
-var needsRepair = regexp.MustCompile(`^LK01[45]`)
+var needsRepair = regexp.MustCompile(`^LK01[457]`)
 
 var missingOrDenied = regexp.MustCompile(`^Error (1044|1046|1109|1142|1146|1305|1370)\b`)
 
@@ -40,13 +40,12 @@ var refusals = []struct {
 	{regexp.MustCompile(`^(55P03|Error 1205).*take-over`), "HF_BUSY", nameInUse},
 	{regexp.MustCompile(`^(55P03|Error 1205)`), "HF_BUSY", nameInUse + takeOverHint},
 	{regexp.MustCompile(`^LK01[01]`), "HF_ETRANSACTION", ""},
-	{regexp.MustCompile(`^LK016`), "HF_ETRANSACTION", "; some of its writes may have committed"},
 	{regexp.MustCompile(`^(LK004|LK003.*no open mark|25P0|3B001)|SAVEPOINT holdfast_`), "HF_ETRANSACTION",
 		"; the transaction has ended or failed"},
 	{regexp.MustCompile(`^LK003`), "HF_EINVALID", ""},
 	{regexp.MustCompile(`^(25006|Error 1792)`), "HF_ETRANSACTION",
 		"; guards and marks write, so they need a read-write transaction on the primary"},
-	{regexp.MustCompile(`^(42601|42809|42883.*holdfast_begin|Error 1064|Error 1305.*FUNCTION)`), "HF_EINVALID",
+	{regexp.MustCompile(`^(42601|42809|42883.*holdfast_begin\b|Error 1064|Error 1305.*FUNCTION)`), "HF_EINVALID",
 		"; the adapter or dialect, Postgres or MySQL, must be that of the database"},
 	{regexp.MustCompile(`^(42883|42P01)`), "HF_ETRANSACTION", adviceToInstall(PostgresDialect)},
 	{regexp.MustCompile(`^Error (1305|1146)`), "HF_ETRANSACTION", adviceToInstall(MySQLDialect)},
@@ -129,7 +128,18 @@ func translateCommit(err error) error {
 	case rolledBack.MatchString(err.Error()):
 		return fail("HF_ETRANSACTION", "%w: %w", err, errNotCommitted)
 	}
-	return fmt.Errorf("%w: %w", ErrCommitUnknown, err)
+	return inDoubt(err)
+}
+
+// codeOfLoss returns the code for a transaction that has ended with this error before its commit.
+func codeOfLoss(cause error) string {
+	switch {
+	case isConflict(cause):
+		return "HF_RETRY"
+	case isLostConnection(cause):
+		return "HF_EUNREACHABLE"
+	}
+	return "HF_ETRANSACTION"
 }
 
 // isMissingOrDenied reports whether a statement on MySQL could not reach its routine or table.

@@ -37,8 +37,14 @@ func beginReserved(ctx context.Context, pool *sql.DB, dialect Dialect, begin con
 	}
 	s := &reservedSession{sqlSession: newSQLSession(tx, queryArgs), pool: pool, conn: conn, dialect: dialect}
 	s.isPlainMySQL = dialect == MySQLDialect && driverConnType(conn) == "*mysql.mysqlConn"
-	// An adapter that wraps ours may end the transaction without this session.
-	s.stopCleanup = context.AfterFunc(ctx, func() { conn.Close() })
+	// An adapter that wraps ours may end the transaction without this session, or with a timeout of its own.
+	s.stopCleanup = context.AfterFunc(ctx, func() {
+		patient, cancel := patiently(ctx)
+		defer cancel()
+		defer conn.Close()
+		_ = tx.Rollback()
+		s.revoke(patient)
+	})
 	return s, nil
 }
 
@@ -68,6 +74,7 @@ func (s *reservedSession) Commit(ctx context.Context) error {
 	return await(ctx, func() error {
 		err := s.tx.Commit()
 		if err != nil || !s.willAsk {
+			s.stopCleanup()
 			s.conn.Close()
 		}
 		return err
@@ -77,11 +84,19 @@ func (s *reservedSession) Commit(ctx context.Context) error {
 func (s *reservedSession) Rollback(ctx context.Context) error {
 	return s.releaseAfter(ctx, func() error {
 		err := s.tx.Rollback()
-		if s.dialect == MySQLDialect && (err != nil || s.onConn().Exec(ctx, revokeWrites) != nil) {
+		if err == nil {
+			s.revoke(ctx)
+		} else if s.dialect == MySQLDialect {
 			discard(s.conn)
 		}
 		return err
 	})
+}
+
+func (s *reservedSession) revoke(ctx context.Context) {
+	if s.dialect == MySQLDialect && s.onConn().Exec(ctx, revokeWrites) != nil {
+		discard(s.conn)
+	}
 }
 
 func (s *reservedSession) prepareToAsk(asker) asker {

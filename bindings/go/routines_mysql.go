@@ -8,6 +8,7 @@ import (
 	"database/sql/driver"
 	"errors"
 	"fmt"
+	"sync"
 )
 
 // revokeWrites ends the permission to write to protected tables, which holdfast_begin gives and no rollback ends.
@@ -25,8 +26,9 @@ func revokeOrClose(exec func(statement string) error) {
 type mysqlRoutines struct {
 	scope
 	session Session
-	pool    *sql.DB // nil unless the session is a reservedSession
-	isPlain bool    // no tracer, hook or adapter is between us and go-sql-driver/mysql
+	pool    *sql.DB  // nil unless the session is a reservedSession
+	isPlain bool     // no tracer, hook or adapter is between us and go-sql-driver/mysql
+	looks   sync.Map // by its list, each look that a LockIn of the work has left for the end of the transaction
 }
 
 func newMySQLRoutines(s scope, session Session) *mysqlRoutines {
@@ -38,13 +40,9 @@ func newMySQLRoutines(s scope, session Session) *mysqlRoutines {
 }
 
 func (r *mysqlRoutines) open(ctx context.Context, p plan) (outcome, error) {
-	routine := "holdfast_begin"
-	if len(p.stamps()) > 0 {
-		routine = "holdfast_begin_v2" // it needs a stamp, and can take over from a silent holder
-	}
 	// If a repeat raises an error, a first call need not read its answer. But a tracer or an adapter may log errors.
 	raises := r.isPlain
-	err := r.session.Exec(ctx, fmt.Sprintf("CALL %s(%s, %t)", routine, r.openingArguments(p), raises))
+	err := r.session.Exec(ctx, fmt.Sprintf("CALL holdfast_begin(%s, %t)", r.openingArguments(p), raises))
 	switch {
 	case err == nil && raises:
 		return outcome{}, nil
@@ -68,8 +66,7 @@ func (r *mysqlRoutines) readAnswer(ctx context.Context) (outcome, error) {
 
 func (r *mysqlRoutines) close(ctx context.Context, stored []byte) (ending, error) {
 	const shortestCall = len("CALL holdfast_end('', '', true)")
-	query := func(statement string) (string, error) { return r.session.Query(ctx, statement) }
-	if err := checkPacket(shortestCall+len(r.nonce)+2*len(stored), query); err != nil {
+	if err := checkPacket(ctx, r.session, shortestCall+len(r.nonce)+2*len(stored)); err != nil {
 		return ending{}, err
 	}
 	if r.isPlain {
@@ -84,6 +81,7 @@ func (r *mysqlRoutines) closeAndCommit(ctx context.Context, stored []byte) error
 	routine := fmt.Sprintf("holdfast_commit('%s', '%s')", r.nonce, hexOrNone(stored))
 	err := await(ctx, func() error { return r.call(ctx, routine) })
 	if err == nil {
+		r.runLooks(ctx, r.session)
 		_ = r.session.Commit(ctx) // of the empty transaction that the routine has begun
 		return nil
 	}
@@ -92,28 +90,27 @@ func (r *mysqlRoutines) closeAndCommit(ctx context.Context, stored []byte) error
 	if wasRefused || wasNotSent {
 		return err
 	}
-	return fmt.Errorf("%w: %w", ErrCommitUnknown, err)
+	return inDoubt(err)
 }
 
-// confirm deletes the witness that holdfast_end has left, so it must not be repeated after a success. Only
-// holdfast_recheck can tell a missing witness from a server that lags.
+// confirm deletes the witness that holdfast_end has left, so it must not be repeated.
 func (r *mysqlRoutines) confirm(ctx context.Context, server sender) error {
-	for _, routine := range []string{"holdfast_confirm", "holdfast_recheck"} {
-		err := server.Exec(ctx, fmt.Sprintf("CALL %s('%s')", routine, r.nonce))
-		if isMissingOrDenied(err) { // any other code, such as HF_RETRY, would say that nothing was committed
-			return translate(err)
-		}
-		if refusalCode(err) != "LK013" {
-			return err
-		}
+	err := server.Exec(ctx, fmt.Sprintf("CALL holdfast_confirm('%s')", r.nonce))
+	r.runLooks(ctx, server)
+	switch {
+	case refusalCode(err) == "LK013":
+		return errNotCommitted
+	case isMissingOrDenied(err): // any other advice, such as to repeat, would say that nothing was committed
+		return translate(err)
 	}
-	return errNotCommitted
+	return err
 }
 
 func (r *mysqlRoutines) abandon(ctx context.Context) {
 	if r.pool == nil { // a reservedSession does this in its rollback
 		revokeOrClose(func(statement string) error { return r.session.Exec(ctx, statement) })
 	}
+	r.runLooks(ctx, r.session)
 }
 
 func (r *mysqlRoutines) call(ctx context.Context, routine string) error {

@@ -4,9 +4,7 @@ package holdfast
 
 import (
 	"context"
-	"database/sql"
 	"errors"
-	"fmt"
 	"log/slog"
 	"regexp"
 	"strings"
@@ -20,7 +18,7 @@ func (m *meter) reportTakeOver(ctx context.Context, names []string, ended string
 	}
 }
 
-// takeOverIn returns what an error of holdfast_begin_v2 says of a take-over. That routine tells it in no other way.
+// takeOverIn returns what an error of holdfast_begin says of a take-over. That routine tells it in no other way.
 func takeOverIn(err error) string {
 	if at := strings.Index(err.Error(), "take-over has ended"); at >= 0 {
 		return err.Error()[at:]
@@ -34,19 +32,4 @@ var timeoutWithTakeOver = regexp.MustCompile(`Error 1205( \(45205\))?:`)
 // asksToEndSilent reports whether a guard or a lock on MySQL has waited in vain while take-over is on.
 func asksToEndSilent(err error) bool {
 	return errors.Is(err, ErrBusy) && timeoutWithTakeOver.MatchString(err.Error())
-}
-
-// endSilent rolls back, and ends the transactions of earlier holders that are silent, so that the next call passes.
-func (tx Tx) endSilent(ctx context.Context, g *Grant, stamps []string) error {
-	var report sql.NullString
-	err := tx.exec(ctx, "ROLLBACK AND NO CHAIN NO RELEASE")
-	if err == nil {
-		err = tx.exec(ctx, fmt.Sprintf("CALL holdfast_end_silent('%s')", strings.Join(stamps, ",")))
-	}
-	if err == nil {
-		err = tx.queryRow(ctx, "SELECT @holdfast_ended").Scan(&report)
-	}
-	warnOfFailedLook(ctx, g.names, err)
-	g.agent.meter.reportTakeOver(ctx, g.names, report.String)
-	return err
 }

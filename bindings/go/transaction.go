@@ -20,7 +20,6 @@ type transaction[T any] struct {
 	tx         T
 	cancel     context.CancelFunc // of the context that the library has kept
 	began      time.Time          // by the wall clock, which also counts a suspend
-	outer      *enclosing         // for LockIn
 	errOfWork  error
 	commitSent bool
 }
@@ -42,12 +41,16 @@ func runTransaction[T any](ctx context.Context, p plan, db Database[T], work sto
 }
 
 func tryTransaction[T any](ctx context.Context, p plan, db Database[T], work storedWork[T]) (outcome, error) {
+	if _, hasDeadline := ctx.Deadline(); !hasDeadline && db.timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, db.timeout)
+		defer cancel()
+	}
 	t, err := begin(ctx, p, db)
 	if err != nil {
 		return outcome{}, err
 	}
-	ctx = t.enclose(ctx)
-	defer t.lookAfterEnd(ctx)
+	defer t.enclose()()
 	defer t.end(ctx)
 	out, err := t.open(ctx, p)
 	if err != nil {
@@ -66,28 +69,34 @@ func tryTransaction[T any](ctx context.Context, p plan, db Database[T], work sto
 	return out, t.commit(ctx, ending)
 }
 
-// begin lets ctx end only the wait for a connection and for BEGIN. If database/sql kept ctx, it would roll back in the
-// background when ctx ends, and we could not wait for that before we release the locks.
 func begin[T any](ctx context.Context, p plan, db Database[T]) (*transaction[T], error) {
 	s, err := newScope(p.key)
 	if err != nil {
 		return nil, err
 	}
+	t := &transaction[T]{plan: p, db: db}
+	if t.tx, t.session, t.cancel, err = db.beginDetached(ctx); err != nil {
+		return nil, err
+	}
+	t.began = time.Now().Round(0)
+	t.routines = newRoutines(db.Dialect, s, t.session)
+	return t, nil
+}
+
+// beginDetached lets ctx end only the wait for a connection and for BEGIN. If database/sql kept ctx, it would roll back
+// in the background when ctx ends. We could then neither clean the connection, nor wait before we release the locks.
+func (db Database[T]) beginDetached(ctx context.Context) (T, Session, context.CancelFunc, error) {
 	kept, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	stopForwarding := context.AfterFunc(ctx, cancel)
 	defer stopForwarding()
-	t := &transaction[T]{plan: p, db: db, cancel: cancel}
-	t.tx, t.session, err = db.Begin(showingDeadline{kept, ctx})
-	if err == nil {
-		t.began = time.Now().Round(0)
-		t.routines = newRoutines(db.Dialect, s, t.session)
-		return t, nil
+	tx, session, err := db.Begin(showingDeadline{kept, ctx})
+	if err != nil {
+		cancel()
+		if ctx.Err() != nil {
+			err = ctx.Err()
+		}
 	}
-	cancel()
-	if ctx.Err() != nil {
-		return nil, ctx.Err()
-	}
-	return nil, err
+	return tx, session, cancel, err
 }
 
 // showingDeadline is a context that reports the caller's deadline, but does not end with it. For a context without
@@ -135,7 +144,6 @@ func (t *transaction[T]) end(ctx context.Context) {
 	patient, cancel := context.WithTimeout(context.WithoutCancel(ctx), databaseWait)
 	defer cancel()
 	t.abandon(patient)
-	t.lookBeforeRollback(patient)
 	if t.session.Rollback(patient) != nil { // after a success, the work has lost some other connection
 		t.warnIfEnded(ctx)
 	}

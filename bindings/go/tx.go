@@ -5,7 +5,6 @@ package holdfast
 import (
 	"context"
 	"database/sql"
-	"reflect"
 )
 
 // A Tx is a transaction that the application has begun, and will commit. One goroutine uses it at a time.
@@ -43,14 +42,11 @@ func Pgx[Tag any, Row row](tx interface {
 	})
 }
 
-func adapt[Tag any, Row row](identity any, mysql bool, exec func(context.Context, string, ...any) (Tag, error),
+func adapt[Tag any, Row row](tx any, mysql bool, exec func(context.Context, string, ...any) (Tag, error),
 	queryRow func(context.Context, string, ...any) Row, rollback func() error) Tx {
-	if !reflect.ValueOf(identity).Comparable() { // a wrapper that cannot be the key of a map
-		identity = new(byte)
-	}
 	return Tx{
 		mysql:    mysql,
-		identity: identity,
+		identity: identityOf(tx),
 		exec: func(ctx context.Context, query string, args ...any) error {
 			_, err := exec(ctx, query, args...)
 			return translate(err)
@@ -64,6 +60,7 @@ func adapt[Tag any, Row row](identity any, mysql bool, exec func(context.Context
 					_, err := exec(ctx, statement)
 					return err
 				})
+				_, _ = exec(ctx, "CALL holdfast_end_work('-', 0)") // or the server might close the connection
 			}
 			return rollback()
 		},
@@ -77,16 +74,19 @@ func (tx Tx) check() error {
 	return tx.err
 }
 
-// undo returns to a savepoint, even after ctx has ended, and reports whether the transaction can go on. If it cannot,
-// undo rolls it back through its library, so that the caller's commit fails.
-func (tx Tx) undo(ctx context.Context, savepoint string) bool {
+// undo returns to a savepoint, even after ctx has ended. If that fails, it rolls the transaction back through its
+// library, so that the caller's commit fails.
+func (tx Tx) undo(ctx context.Context, savepoint string) error {
 	ctx, cancel := patiently(ctx)
 	defer cancel()
-	if tx.exec(ctx, "ROLLBACK TO SAVEPOINT "+savepoint) != nil || tx.exec(ctx, "RELEASE SAVEPOINT "+savepoint) != nil {
-		_ = tx.rollback()
-		return false
+	err := tx.exec(ctx, "ROLLBACK TO SAVEPOINT "+savepoint)
+	if err == nil {
+		err = tx.exec(ctx, "RELEASE SAVEPOINT "+savepoint)
 	}
-	return true
+	if err != nil {
+		_ = tx.rollback()
+	}
+	return err
 }
 
 // patiently returns the context for a step that must be taken even after ctx has ended.

@@ -5,7 +5,6 @@ package main
 import (
 	"database/sql"
 	"fmt"
-	"os"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -14,38 +13,35 @@ import (
 	"holdfast"
 )
 
-// TestTakeOverComesBehindAFullPool has the guide's settings with HF_GUIDE_SETTINGS=1. Otherwise its silence is short,
-// and no waiter gives its connection back, unless its pool is hidden.
+// TestTakeOverComesBehindAFullPool has few callers for the forms that must queue, because database/sql serves its queue
+// in random order.
 func TestTakeOverComesBehindAFullPool(t *testing.T) {
-	const callers, poolSize = 200, 10
-	silence, wait, waitIfHidden, bound := time.Second, patience, time.Second, patience
-	if os.Getenv("HF_GUIDE_SETTINGS") != "" {
-		silence, wait, waitIfHidden, bound = 30*time.Second, 10*time.Second, 10*time.Second, 45*time.Second
-	}
+	const poolSize, silence, wait = 10, time.Second, time.Second
 	onMySQL(t, func(t trial) {
 		t = t.inNewDatabase("")
 		t.expect(holdfast.InstallGuardsWith(ctx, t.database(), holdfast.InstallOptions{TakeOver: silence}), nil)
 		orm, own, ofTransact, hidden := t.openGorm(gorm.Config{}), t.openPool(), t.openPool(), t.openPool()
 		forms := []struct {
-			name string
-			pool *sql.DB
-			call waiter
+			name    string
+			callers int
+			pool    *sql.DB
+			call    waiter
 		}{
-			{"GORM", must(orm.DB()), waiterWithGorm(orm, wait)},
-			{"TakeOverThrough", own, t.waiterWithOption(own, wait)},
-			{"Transact", ofTransact, t.waiterInTransact(holdfast.FromSQL(ofTransact, holdfast.MySQLDialect), wait)},
-			{"a hidden pool", hidden, t.waiterInTransact(hidePool(hidden), waitIfHidden)},
+			{"GORM", 20, must(orm.DB()), waiterWithGorm(orm, wait)},
+			{"TakeOverThrough", 20, own, t.waiterWithOption(own, wait)},
+			{"Transact", 200, ofTransact, t.waiterInTransact(holdfast.FromSQL(ofTransact, holdfast.MySQLDialect), wait)},
+			{"a hidden pool", 200, hidden, t.waiterInTransact(hidePool(hidden), wait)},
 		}
 		t.expect(together(len(forms), func(i int) error {
 			form := forms[i]
 			form.pool.SetMaxOpenConns(poolSize)
 			t.hold(form.name)
-			took := timeToFirstSuccess(callers, form.call, form.name)
+			took := timeToFirstSuccess(form.callers, form.call, form.name)
 			t.Logf("%s: the name works again after %v", form.name, took)
-			if took >= bound {
+			if took >= patience {
 				return fmt.Errorf("%s: take-over has needed %v", form.name, took)
 			}
-			return awaitLimit(form.pool, poolSize)
+			return nil
 		}), nil)
 	})
 }
@@ -65,19 +61,15 @@ func timeToFirstSuccess(callers int, call waiter, name string) time.Duration {
 	return time.Duration(took.Load())
 }
 
-func awaitLimit(pool *sql.DB, want int) error {
-	return eventually(func() error {
-		if stats := pool.Stats(); stats.MaxOpenConnections != want || stats.OpenConnections > want {
-			return fmt.Errorf("the pool's limit is not restored: %+v", stats)
+func TestAWaiterLeavesItsPoolAlone(t *testing.T) {
+	onMySQL(t, func(t trial) {
+		t = t.withOwnSchema()
+		t.hold(t.name)
+		pool := t.openPoolOfOne()
+		err := t.lock(t.begin(pool, nil), t.name, holdfast.Wait(2*time.Second), holdfast.TakeOverThrough(pool))
+		t.expect(err, holdfast.ErrBusy)
+		if stats := pool.Stats(); stats.MaxIdleClosed > 0 || stats.WaitCount > 0 {
+			t.Fatalf("take-over is off, but has used the pool: %+v", stats)
 		}
-		return nil
 	})
-}
-
-func eventually(check func() error) error {
-	for began := time.Now(); ; time.Sleep(20 * time.Millisecond) {
-		if err := check(); err == nil || time.Since(began) > patience {
-			return err
-		}
-	}
 }

@@ -217,66 +217,77 @@ func TestLockInStopsWaitingWhenItsContextEnds(t *testing.T) {
 	})
 }
 
-func TestLockInLetsItsWorkEndTheTransactionOnPostgres(t *testing.T) {
-	onPostgres(t, func(t trial) {
+func TestLockInFailsIfItsWorkEndsTheTransaction(t *testing.T) {
+	forEachServer(t, func(t trial) {
 		for _, driver := range []string{"pgx", "postgres"} {
-			tx := t.begin(t.openPoolOf(driver), nil)
-			t.expect(holdfast.LockIn(ctx, holdfast.Postgres(tx), t.names, tx.Commit), nil)
-		}
-		tx := must(t.openPgx().Begin(ctx))
-		var row pgx.Row
-		leaveRow := func() error { row = tx.QueryRow(ctx, "SELECT 7"); return nil }
-		t.expect(holdfast.LockIn(ctx, holdfast.Pgx(tx), t.names, leaveRow), nil)
-		t.expect(row.Scan(new(int)), nil)
-		t.expect(holdfast.LockIn(ctx, holdfast.Pgx(tx), t.names, func() error { return tx.Rollback(ctx) }), nil)
-	})
-}
-
-func TestLockInKeepsTheRowsThatItsWorkHasLeftToRead(t *testing.T) {
-	onPostgres(t, func(t trial) {
-		for _, driver := range []string{"pgx", "postgres"} {
-			tx := t.begin(t.openPoolOf(driver), nil)
-			var row *sql.Row
-			leaveRow := func() error { row = tx.QueryRow("SELECT 7"); return nil }
-			t.expect(holdfast.LockIn(ctx, holdfast.Postgres(tx), t.names, leaveRow), nil)
-			t.expect(row.Scan(new(int)), nil)
-			t.expect(tx.Commit(), nil)
+			for _, end := range []func(*sql.Tx) error{
+				(*sql.Tx).Commit,
+				(*sql.Tx).Rollback,
+				func(tx *sql.Tx) error { return errOf(tx.Exec("ROLLBACK")) },
+				func(tx *sql.Tx) error { return errOf(tx.Exec("COMMIT AND CHAIN")) },
+			} {
+				tx := t.begin(t.openPoolOf(driver), nil)
+				err := holdfast.LockIn(t.cancellable(), t.server.adaptTx(tx), t.names, func() error { return end(tx) })
+				t.expect(err, holdfast.ErrTransaction)
+				t.expect(tx.Commit(), sql.ErrTxDone)
+			}
 		}
 	})
 }
 
-func TestLockInLeavesAFailedTransactionToItsCallerOnPostgres(t *testing.T) {
-	onPostgres(t, func(t trial) {
-		failUnderLock := func(tx pgx.Tx) {
-			ignoreError := func() error { _, _ = tx.Exec(ctx, "SELECT 1 / 0"); return nil }
-			t.expect(holdfast.LockIn(ctx, holdfast.Pgx(tx), t.names, ignoreError), nil)
-		}
-		conn := t.openPgx()
-		tx := must(conn.Begin(ctx))
-		must(tx.Exec(ctx, t.deposit()))
-		savepoint := must(tx.Begin(ctx))
-		failUnderLock(savepoint)
-		t.expect(savepoint.Rollback(ctx), nil)
-		t.expect(tx.Commit(ctx), nil)
-		t.expectBalance(1)
+func (t trial) cancellable() context.Context {
+	request, cancel := context.WithCancel(ctx)
+	t.Cleanup(cancel)
+	return request
+}
 
-		tx = must(conn.Begin(ctx))
-		failUnderLock(tx)
-		t.expect(tx.Commit(ctx), pgx.ErrTxCommitRollback)
+func TestLockInHasNoSuccessWithoutItsProofOnPgx(t *testing.T) {
+	onPostgres(t, func(t trial) {
+		for _, mistake := range []func(pgx.Tx){
+			func(tx pgx.Tx) { _, _ = tx.Exec(ctx, "SELECT 1 / 0") },
+			func(tx pgx.Tx) { tx.QueryRow(ctx, "SELECT 7") },
+			func(tx pgx.Tx) { tx.Conn().Close(ctx) },
+		} {
+			tx := must(t.openPgx().Begin(ctx))
+			work := func() error { must(tx.Exec(ctx, t.deposit())); mistake(tx); return nil }
+			t.expect(holdfast.LockIn(ctx, holdfast.Pgx(tx), t.names, work), holdfast.ErrTransaction)
+			t.expect(tx.Commit(ctx), pgx.ErrTxClosed)
+		}
+		t.expectBalance(0)
+	})
+}
+
+func TestACutConnectionIsUnreachable(t *testing.T) {
+	forEachServer(t, func(t trial) {
+		query, kill := "SELECT pg_backend_pid()", "SELECT pg_terminate_backend(%d, 60000)"
+		if t.server.isMySQL {
+			query, kill = "SELECT CONNECTION_ID()", "KILL %d"
+		}
+		cut := func(tx *sql.Tx) error {
+			var id int
+			t.expect(tx.QueryRow(query).Scan(&id), nil)
+			t.run(kill, id)
+			return nil
+		}
+		for _, driver := range []string{"pgx", "postgres"} {
+			first, second := t.begin(t.openPoolOf(driver), nil), t.begin(t.openPoolOf(driver), nil)
+			err := holdfast.LockIn(ctx, t.server.adaptTx(first), t.names, func() error { return cut(first) })
+			t.expect(err, holdfast.ErrUnreachable)
+			_, err = holdfast.OnceIn(ctx, t.server.adaptTx(second), t.name, func() ([]byte, error) { return nil, cut(second) })
+			t.expect(err, holdfast.ErrUnreachable)
+		}
 	})
 }
 
 func TestLockInTakesOver(t *testing.T) {
 	forEachServer(t, func(t trial) {
-		t = t.withOwnSchema()
-		waiters := t.waitersThatPass()
+		t = t.inNewDatabase("")
+		t.expect(holdfast.InstallGuardsWith(ctx, t.database(), holdfast.InstallOptions{TakeOver: time.Second}), nil)
+		waiters := []waiter{t.waiterWithOption(t.openPool(), patience)}
 		if t.server.isMySQL {
-			t.run("CALL holdfast_take_over(1)")
-			waiters = append(waiters, t.waitersThatRepeat()...)
+			waiters = t.waitersOnMySQL()
 			t.hold(t.name)
 			t.expectWith(t.lock(t.begin(t.judge, nil), t.name, holdfast.Wait(0)), holdfast.ErrBusy, "TakeOverThrough")
-		} else {
-			t.run("SELECT holdfast_take_over(1)")
 		}
 		unwanted := t.hold("unwanted")
 		t.expect(together(len(waiters), func(i int) error {
@@ -315,22 +326,43 @@ func waiterWithGorm(orm *gorm.DB, wait time.Duration) waiter {
 	}
 }
 
-// waitersThatPass each fill their pool.
-func (t trial) waitersThatPass() []waiter {
+// waitersOnMySQL each fill their pool, except for the first, which therefore passes in one call.
+func (t trial) waitersOnMySQL() []waiter {
 	orm := t.openGorm(gorm.Config{})
 	must(orm.DB()).SetMaxOpenConns(1)
+	plain := func() holdfast.Database[*sql.Tx] { return holdfast.FromSQL(t.openPoolOfOne(), holdfast.MySQLDialect) }
 	return []waiter{
-		waiterWithGorm(orm, patience),
-		t.waiterInTransact(holdfast.FromSQL(t.openPoolOfOne(), t.server.dialect()), patience),
-		t.waiterWithOption(t.openPoolOfOne(), patience),
+		t.waiterWithOption(t.openPool(), 3*time.Second),
+		t.waiterWithOption(t.openPoolOfOne(), 0).repeat,
+		waiterWithGorm(orm, time.Second).repeat,
+		t.waiterInTransact(plain(), time.Second).repeat,
+		t.waiterInTransact(hidePool(t.openPoolOfOne()), time.Second).repeat,
+		t.waiterThatCommits(plain()).repeat,
+		t.waiterThatCommits(hidePool(t.openPoolOfOne())).repeat,
+		waiterWithDeadline(plain()).repeat,
 	}
 }
 
-// waitersThatRepeat look only after their wait.
-func (t trial) waitersThatRepeat() []waiter {
-	return []waiter{
-		t.waiterInTransact(hidePool(t.openPoolOfOne()), time.Second).repeat,
-		t.waiterWithOption(t.openPoolOfOne(), 0).repeat,
+func (t trial) waiterThatCommits(db holdfast.Database[*sql.Tx]) waiter {
+	return func(name string) (err error) {
+		errOfCommit := holdfast.Transact(ctx, nil, db, nil, func(_ context.Context, tx *sql.Tx) error {
+			err = t.lock(tx, name, holdfast.Wait(time.Second))
+			return nil
+		}, holdfast.Key(fmt.Sprint(name, "/", lastTrial.Add(1))))
+		if errOfCommit != nil {
+			return errOfCommit
+		}
+		return err
+	}
+}
+
+func waiterWithDeadline(db holdfast.Database[*sql.Tx]) waiter {
+	return func(name string) error {
+		brief, cancel := context.WithTimeout(ctx, time.Second)
+		defer cancel()
+		return holdfast.Transact(brief, nil, db, nil, func(ctx context.Context, tx *sql.Tx) error {
+			return holdfast.LockIn(ctx, holdfast.MySQL(tx), []string{name}, nil)
+		}, holdfast.Key(fmt.Sprint(name, "/", lastTrial.Add(1))))
 	}
 }
 
@@ -346,7 +378,8 @@ func hidePool(pool *sql.DB) holdfast.Database[*sql.Tx] {
 
 func (w waiter) repeat(name string) error {
 	for began := time.Now(); ; {
-		if err := w(name); !errors.Is(err, holdfast.ErrBusy) || time.Since(began) > patience {
+		err := w(name)
+		if !errors.Is(err, holdfast.ErrBusy) && !errors.Is(err, context.DeadlineExceeded) || time.Since(began) > patience {
 			return err
 		}
 	}

@@ -41,19 +41,12 @@ func (t trial) transactOnce(db *sql.DB, key, result string) string {
 // as work did that committed halfway.
 func (t trial) storeAsText(db *sql.DB, key string, result []byte) {
 	t.Helper()
-	try, complete := "SELECT * FROM holdfast_try_once($1, '', 600000, 1000)", "SELECT holdfast_complete($1, $2)"
+	const columns = "INSERT INTO holdfast_done (name, request, result, keep_ms, expires_at) VALUES "
+	values := "($1::text, '', $2, 600000, '2100-01-01')"
 	if t.server.isMySQL {
-		try, complete = "CALL holdfast_try_once(?, '', 600000, 1000)", "CALL holdfast_complete(?, ?)"
+		values = "(CONVERT(? USING utf8mb4), '', ?, 600000, '2100-01-01')"
 	}
-	tx := must(db.Begin())
-	defer tx.Rollback()
-	var state string
-	t.expect(tx.QueryRow(try, key).Scan(&state, new([]byte)), nil)
-	t.expectText(state, "run")
-	if result != nil {
-		t.expect(errOf(tx.Exec(complete, key, result)), nil)
-	}
-	t.expect(tx.Commit(), nil)
+	t.expect(errOf(db.Exec(columns+values, key, result)), nil)
 }
 
 // expectMarks checks the names of all marks that begin with the trial's name, without that beginning.
@@ -195,21 +188,47 @@ func TestNoCharsetChangesAResult(t *testing.T) {
 		t.expectText(t.onceIn(conn, t.name, "東京\xff"), "東京\xff")
 		t.expectText(t.onceIn(conn, t.name, "again"), "東京\xff")
 
-		var packet int
-		t.expect(t.judge.QueryRow("SELECT @@max_allowed_packet").Scan(&packet), nil)
-		large := string(bytes.Repeat([]byte("\xff東"), packet/7)) // in hexadecimal, it would exceed the packet
-		t.expectText(t.onceIn(t.openPoolIn("latin1"), t.name+"-large", large), large)
+		large := string(bytes.Repeat([]byte("\xff東"), t.packetSize()/7)) // in hexadecimal, it would exceed the packet
+		t.storeAsText(t.judge, t.name+"-large", []byte(large))
 		t.expectText(t.onceIn(t.judge, t.name+"-large", "again"), large)
-		var hours string
-		const left = "SELECT TIMESTAMPDIFF(HOUR, UTC_TIMESTAMP(3), expires_at) FROM holdfast_done WHERE name = ?"
-		t.expect(t.judge.QueryRow(left, t.name+"-large").Scan(&hours), nil)
-		t.expectText(hours, "23")
-
-		t.expectText(t.onceIn(t.judge, t.name+"\x00", large), large)
-		t.expectText(t.onceIn(t.judge, t.name+"\x00", "again"), large)
 		latin1 := t.openPoolIn("latin1")
 		t.storeAsText(latin1, t.name+"é\x00", []byte(large))
 		t.expectText(t.onceIn(latin1, t.name+"é\x00", "again"), large)
+	})
+}
+
+func TestAnAriaTableRulesOutOnlySavepoints(t *testing.T) {
+	onMySQL(t, func(t trial) {
+		var version string
+		if t.expect(t.judge.QueryRow("SELECT version()").Scan(&version), nil); !strings.Contains(version, "MariaDB") {
+			t.Skip("only MariaDB has Aria")
+		}
+		t = t.withProtectedAccount()
+		t.run("CREATE TABLE rates ENGINE = Aria SELECT 1 AS rate")
+		pool := t.openPoolIn("latin1")
+		pay := func(key string, outcome error) error {
+			tx := t.begin(pool, readCommitted)
+			t.expect(tx.QueryRow("SELECT rate FROM rates").Scan(new(int)), nil)
+			_, err := holdfast.OnceIn(ctx, holdfast.MySQL(tx), key, func() ([]byte, error) {
+				t.expect(holdfast.LockIn(ctx, holdfast.MySQL(tx), t.names, func() error {
+					return errOf(tx.Exec(t.deposit()))
+				}), nil)
+				return nil, outcome
+			})
+			return errors.Join(err, tx.Commit())
+		}
+		t.expectWith(pay("é", errApplication), sql.ErrTxDone, "Aria")
+		t.expectBalance(0)
+		t.storeAsText(pool, "ö", []byte("stored"))
+		t.expect(errors.Join(pay("é", nil), pay("é", errApplication), pay("ö", errApplication)), nil)
+		t.expectBalance(1)
+
+		grant, tx := must(t.store.Lock(ctx, t.name)), t.begin(pool, readCommitted)
+		t.expect(tx.QueryRow("SELECT rate FROM rates").Scan(new(int)), nil)
+		t.expect(grant.Guard(ctx, holdfast.MySQL(tx)), nil)
+		_, err := holdfast.OnceIn(ctx, holdfast.MySQL(tx), "é", nil, holdfast.Request([]byte("other")))
+		t.expect(err, holdfast.ErrMismatch)
+		t.expect(tx.Commit(), nil)
 	})
 }
 

@@ -35,7 +35,7 @@ func TestAResultBeyondThePacketSizeSaysSo(t *testing.T) {
 
 		tx := must(t.judge.Begin())
 		defer func() { _ = tx.Rollback() }()
-		joined := func() ([]byte, error) { return []byte(large), nil }
+		joined := func() ([]byte, error) { return []byte(large[:len(large)/2]), nil }
 		t.expectTooLarge(errOf(holdfast.OnceIn(ctx, holdfast.MySQL(tx), t.name, joined)))
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"gorm.io/gorm"
 	"holdfast"
 )
 
@@ -70,10 +71,10 @@ func TestLockInSatisfiesAProtectedTable(t *testing.T) {
 
 		db := holdfast.FromSQL(pool, t.server.dialect())
 		for _, outcome := range []error{io.EOF, nil} {
-			t.expect(holdfast.Transact(ctx, nil, db, nil, func(ctx context.Context, tx *sql.Tx) error {
-				bare := func() error { return holdfast.LockIn(ctx, t.server.adaptTx(tx), t.names, nil) }
-				t.expect(holdfast.LockIn(ctx, t.server.adaptTx(tx), []string{"other"}, bare), nil)
-				t.expect(errOf(tx.Exec(t.deposit())), nil)
+			t.expect(holdfast.Transact(ctx, nil, db, nil, func(_ context.Context, tx *sql.Tx) error {
+				t.expect(holdfast.LockIn(t.cancellable(), t.server.adaptTx(tx), t.names, func() error {
+					return errOf(tx.Exec(t.deposit()))
+				}), nil)
 				return outcome
 			}, holdfast.Key(t.name)), outcome)
 			t.expectNoPermission(pool)
@@ -81,9 +82,10 @@ func TestLockInSatisfiesAProtectedTable(t *testing.T) {
 		t.expectBalance(2)
 		if t.server.isMySQL {
 			t.checkThatEachEndingRevokes(pool)
-			t.checkThatTransactKeepsOnlyItsOwn(db)
-			t.checkThatTheNextCallRevokesAfterACancelledTransaction(pool)
-			t.checkThatAKnownPoolIsRevokedAfterACancelledTransaction(pool)
+			t.checkThatALockWithoutWorkPermitsNothing(db)
+			t.checkThatACancellableContextGetsAdvice(pool)
+			t.checkThatACancelledTransactionLeavesNothing(pool)
+			t.checkThatAFailedInnerLockKeepsTheConnection(pool)
 		}
 	})
 }
@@ -96,8 +98,6 @@ func (t trial) checkThatEachEndingRevokes(pool *sql.DB) {
 	t.expect(errors.Join(holder.Commit(), tx.Rollback()), nil)
 
 	tx = t.begin(pool, nil)
-	cancelled, cancel := context.WithCancel(ctx)
-	defer cancel()
 	under := func(work func() error) (err error) {
 		defer func() {
 			if reason := recover(); reason != nil {
@@ -105,56 +105,108 @@ func (t trial) checkThatEachEndingRevokes(pool *sql.DB) {
 			}
 			t.expectRefusal(tx)
 		}()
-		return holdfast.LockIn(cancelled, holdfast.MySQL(tx), t.names, work)
+		return holdfast.LockIn(ctx, holdfast.MySQL(tx), t.names, work)
 	}
 	t.expect(under(nil), nil)
 	t.expect(under(func() error { return io.EOF }), io.EOF)
 	t.expect(under(func() error { panic(io.EOF) }), io.EOF)
-	t.expect(under(func() error { cancel(); return cancelled.Err() }), context.Canceled)
 	t.expect(tx.Rollback(), nil)
 	t.expectNoPermission(pool)
 }
 
-func (t trial) checkThatTransactKeepsOnlyItsOwn(db holdfast.Database[*sql.Tx]) {
+func (t trial) checkThatALockWithoutWorkPermitsNothing(db holdfast.Database[*sql.Tx]) {
 	t.expect(holdfast.Transact(ctx, nil, db, nil, func(ctx context.Context, tx *sql.Tx) error {
-		other := t.begin(t.judge, nil)
-		t.expect(holdfast.LockIn(ctx, holdfast.MySQL(other), t.names, nil), nil)
-		t.expectRefusal(other)
-		t.expect(other.Rollback(), nil)
-
-		t.expect(errOf(holdfast.OnceIn(ctx, holdfast.MySQL(tx), "inner", func() ([]byte, error) {
-			t.expect(holdfast.LockIn(ctx, holdfast.MySQL(tx), t.names, nil), nil)
-			return nil, io.EOF
-		})), io.EOF)
+		t.expect(holdfast.LockIn(ctx, holdfast.MySQL(tx), t.names, nil), nil)
 		t.expectRefusal(tx)
 		return nil
 	}, holdfast.Key("outer")), nil)
 }
 
-func (t trial) checkThatTheNextCallRevokesAfterACancelledTransaction(pool *sql.DB) {
-	cancelled, cancel := context.WithCancel(ctx)
-	defer cancel()
-	tx := must(pool.BeginTx(cancelled, nil))
-	t.expect(holdfast.LockIn(cancelled, holdfast.MySQL(tx), t.names, func() error {
-		cancel()
-		next := t.begin(pool, nil)
-		t.expect(t.lock(next, "other"), nil)
-		t.expectRefusal(next)
-		return next.Commit()
-	}), context.Canceled)
+func (t trial) checkThatACancellableContextGetsAdvice(pool *sql.DB) {
+	tx := t.begin(pool, nil)
+	defer tx.Rollback()
+	var refusal error
+	err := holdfast.LockIn(t.cancellable(), holdfast.MySQL(tx), t.names, func() error {
+		refusal = errOf(tx.Exec(t.deposit()))
+		return refusal
+	})
+	t.expectWith(err, refusal, "context.WithoutCancel")
+}
+
+func (t trial) checkThatACancelledTransactionLeavesNothing(pool *sql.DB) {
+	for _, sharesContext := range []bool{true, false} {
+		request, cancel := context.WithCancel(ctx)
+		defer cancel()
+		tx, ofLock, want := must(pool.BeginTx(request, nil)), ctx, holdfast.ErrTransaction
+		if sharesContext {
+			ofLock, want = request, context.Canceled
+		}
+		t.expect(holdfast.LockIn(ofLock, holdfast.MySQL(tx), t.names, func() error {
+			cancel()
+			awaitRelease(pool)
+			return nil
+		}), want)
+		t.expectNoPermission(pool)
+	}
+}
+
+// awaitRelease waits until a pool of one has a working connection again. The server may be closing the old one.
+func awaitRelease(pool *sql.DB) {
+	for began := time.Now(); pool.Ping() != nil && time.Since(began) < patience; {
+	}
+}
+
+func (t trial) checkThatAFailedInnerLockKeepsTheConnection(pool *sql.DB) {
+	t.expect(errOf(pool.Exec("SET @is_same = TRUE")), nil)
+	tx := t.begin(pool, &sql.TxOptions{Isolation: sql.LevelRepeatableRead})
+	t.expect(holdfast.LockIn(ctx, holdfast.MySQL(tx), t.names, func() error {
+		t.expect(tx.QueryRow("SELECT COUNT(*) FROM account").Scan(new(int)), nil)
+		t.expect(t.hold("missed").Commit(), nil)
+		return t.lock(tx, "missed")
+	}), holdfast.ErrRetry)
+	t.expect(pool.QueryRow("SELECT 1 FROM DUAL WHERE @is_same AND @@completion_type = 'NO_CHAIN'").Scan(new(int)), nil)
 	t.expectNoPermission(pool)
 }
 
-func (t trial) checkThatAKnownPoolIsRevokedAfterACancelledTransaction(pool *sql.DB) {
-	cancelled, cancel := context.WithCancel(ctx)
-	defer cancel()
-	tx := must(pool.BeginTx(cancelled, nil))
-	t.expect(holdfast.LockIn(cancelled, holdfast.MySQL(tx), t.names, func() error {
-		cancel()
-		return pool.Ping() // which waits until the connection is back
-	}, holdfast.TakeOverThrough(pool)), context.Canceled)
-	t.expect(eventually(func() error {
-		time.Sleep(200 * time.Millisecond) // only an idle connection is reached
-		return pool.QueryRow("SELECT 1 FROM DUAL WHERE @holdfast_passed IS NULL").Scan(new(int))
-	}), nil)
+func TestAFailedOnceInUnderALockKeepsItsError(t *testing.T) {
+	onMySQL(t, func(t trial) {
+		tx := t.begin(t.judge, nil)
+		t.expectWith(holdfast.LockIn(ctx, holdfast.MySQL(tx), t.names, func() error {
+			return errOf(holdfast.OnceIn(ctx, holdfast.MySQL(tx), t.name, func() ([]byte, error) {
+				return nil, errOf(tx.Exec("DELETE FROM holdfast_done WHERE name = ?", t.name))
+			}))
+		}), holdfast.ErrTransaction, "its own mark")
+	})
+}
+
+func TestATimeoutOfAnAdapterLeavesNoPermission(t *testing.T) {
+	onMySQL(t, func(t trial) {
+		pool := t.openPoolOfOne()
+		for _, db := range []holdfast.Database[*sql.Tx]{holdfast.FromSQL(pool, holdfast.MySQLDialect), hidePool(pool)} {
+			var timeOut context.CancelFunc
+			begin := db.Begin
+			db.Begin = func(ctx context.Context) (*sql.Tx, holdfast.Session, error) {
+				ctx, timeOut = context.WithCancel(ctx)
+				return begin(ctx)
+			}
+			t.expect(holdfast.Transact(ctx, t.store, db, t.names, func(context.Context, *sql.Tx) error {
+				timeOut()
+				awaitRelease(pool)
+				t.expectNoPermission(pool)
+				return nil
+			}), holdfast.ErrTransaction)
+		}
+	})
+}
+
+func TestGormsTimeoutLeavesNoPermissionBehindAPlugin(t *testing.T) {
+	onMySQL(t, func(t trial) {
+		orm, pool := t.openGorm(gorm.Config{DefaultTransactionTimeout: time.Second}), t.openPoolOfOne()
+		orm.Statement.ConnPool = struct{ *sql.DB }{pool}
+		t.expect(holdfast.Transact(ctx, t.store, holdfast.FromGorm(orm), t.names, func(context.Context, *gorm.DB) error {
+			time.Sleep(1200 * time.Millisecond)
+			return nil
+		}), context.DeadlineExceeded)
+		t.expectNoPermission(pool)
+	})
 }

@@ -3,10 +3,16 @@
 package main
 
 import (
+	"bytes"
+	"compress/gzip"
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
+	"io"
 	"net/url"
+	"os"
+	"strings"
 	"testing"
 
 	"holdfast"
@@ -74,12 +80,11 @@ func TestAMissingRoutineAsksForTheInstaller(t *testing.T) {
 	forEachServer(t, func(t trial) {
 		t = t.withOwnSchema()
 		if t.server.isMySQL {
-			for _, routine := range []string{"begin", "begin_v2", "join_v2", "open", "enter"} {
+			for _, routine := range []string{"begin", "join", "open", "begin_work"} {
 				t.run("DROP PROCEDURE holdfast_%s", routine)
 			}
 		} else {
-			t.run("DROP FUNCTION holdfast_open, holdfast_join")
-			t.run("DROP FUNCTION holdfast_lock(text, bigint), holdfast_lock(text[], bigint)")
+			t.run("DROP FUNCTION holdfast_open, holdfast_join, holdfast_begin_work")
 		}
 		pool := t.openPoolOfOne()
 		command := fmt.Sprint("holdfast schema --guards ", t.server.dialect())
@@ -92,11 +97,8 @@ func TestAMissingRoutineAsksForTheInstaller(t *testing.T) {
 
 func TestADeniedRoutineAsksForAGrant(t *testing.T) {
 	onMySQL(t, func(t trial) {
-		var grants []string
-		for _, routine := range []string{"try_once", "complete", "join", "lock"} {
-			grants = append(grants, "GRANT EXECUTE ON PROCEDURE holdfast_"+routine)
-		}
-		t.expectEachCallToFail(t.openPoolOfUser(grants...), "grant", "docs/operation/schema.md")
+		pool := t.openPoolOfUser("GRANT EXECUTE ON PROCEDURE holdfast_lock")
+		t.expectEachCallToFail(pool, "grant", "docs/operation/schema.md")
 	})
 }
 
@@ -106,6 +108,10 @@ func TestACommitWithoutItsConfirmingRoutineAsksForTheInstaller(t *testing.T) {
 		t.run("DROP PROCEDURE holdfast_confirm")
 		err := holdfast.Transact(ctx, t.store, hidePool(t.openPool()), t.names, nothing)
 		t.expectWith(err, holdfast.ErrCommitUnknown, "InstallGuards")
+		if known := new(holdfast.Error); !errors.As(err, &known) || known.Code != "HF_EINDOUBT" ||
+			errors.Is(err, holdfast.ErrTransaction) {
+			t.Fatalf("%v has another code", err)
+		}
 	})
 }
 
@@ -120,12 +126,29 @@ func TestAGuardWithoutTheRoutineOfTakeOverAsksForTheInstaller(t *testing.T) {
 	})
 }
 
+func TestTheInstallerReplacesOutdatedProcedures(t *testing.T) {
+	onMySQL(t, func(t trial) {
+		t = t.inNewDatabase("")
+		packed := must(os.ReadFile("../../../compat/stored/schemas/guards-mysql-0.9.0.gz"))
+		script := string(must(io.ReadAll(must(gzip.NewReader(bytes.NewReader(packed))))))
+		statements, pool := strings.Split(script, " //\n"), t.openPoolOfOne()
+		for _, statement := range statements[1 : len(statements)-1] { // without the two that set the delimiter
+			t.expect(errOf(pool.Exec(statement)), nil)
+		}
+		db := holdfast.FromSQL(pool, holdfast.MySQLDialect)
+		t.expect(holdfast.InstallGuards(ctx, db), nil)
+		t.expect(holdfast.Transact(ctx, t.store, db, t.names, func(ctx context.Context, tx *sql.Tx) error {
+			return holdfast.LockIn(ctx, holdfast.MySQL(tx), t.names, func() error { return nil })
+		}, holdfast.Key(t.name)), nil)
+	})
+}
+
 func TestOnlyTheOwnerInstallsWhatIsMissing(t *testing.T) {
 	forEachServer(t, func(t trial) {
 		t = t.withOwnSchema()
 		grant, drop := "GRANT SELECT, INSERT, UPDATE ON holdfast_guards, holdfast_done", "DROP FUNCTION holdfast_open"
 		if t.server.isMySQL {
-			grant, drop = "GRANT EXECUTE, SELECT ON "+t.name+".*", "DROP PROCEDURE holdfast_enter"
+			grant, drop = "GRANT EXECUTE, SELECT ON "+t.name+".*", "DROP PROCEDURE holdfast_begin_work"
 		}
 		db := holdfast.FromSQL(t.openPoolOfUser(grant), t.server.dialect())
 		t.expect(holdfast.InstallGuards(ctx, db), nil)
