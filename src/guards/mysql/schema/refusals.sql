@@ -21,10 +21,11 @@ END
 -- Rolls back, and begins a transaction in which a caller that ignores an error cannot write. In autocommit it does
 -- nothing, since nobody would end that transaction.
 CREATE PROCEDURE IF NOT EXISTS holdfast_abort()
+COMMENT 'revision 01'
 BEGIN
     DECLARE EXIT HANDLER FOR 31004 BEGIN END;
 
     CALL holdfast_need_transaction();
-    ROLLBACK;
+    ROLLBACK AND NO CHAIN NO RELEASE;
     START TRANSACTION READ ONLY;
 END
