@@ -137,6 +137,7 @@ func (l transactionLock) takeOnPostgres(ctx context.Context, routine string) err
 
 // endWork sends the call of holdfast_end_work, even after ctx has ended. After an error, it has rolled back.
 func (l transactionLock) endWork(ctx context.Context, call string) error {
+	const pgxClosedBefore = "conn closed"
 	patient, cancel := patiently(ctx)
 	defer cancel()
 	err := l.tx.exec(patient, call)
@@ -147,6 +148,8 @@ func (l transactionLock) endWork(ctx context.Context, call string) error {
 	switch {
 	case patient.Err() != nil:
 		code, advice = "HF_EUNREACHABLE", fmt.Sprintf("the server has not answered within %v", databaseWait)
+	case err.Error() == pgxClosedBefore:
+		code, advice = "HF_ETRANSACTION", "the work has closed the connection, or has ignored its failure"
 	case code == "HF_EUNREACHABLE":
 		advice = "the connection has broken, or the work has left rows unread; " + endedNote
 	case code == "HF_RETRY":

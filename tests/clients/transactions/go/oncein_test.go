@@ -41,12 +41,11 @@ func (t trial) transactOnce(db *sql.DB, key, result string) string {
 // as work did that committed halfway.
 func (t trial) storeAsText(db *sql.DB, key string, result []byte) {
 	t.Helper()
-	const columns = "INSERT INTO holdfast_done (name, request, result, keep_ms, expires_at) VALUES "
-	values := "($1::text, '', $2, 600000, '2100-01-01')"
+	values := "($1::text, '', $2, '10 minutes', '2100-01-01')"
 	if t.server.isMySQL {
 		values = "(CONVERT(? USING utf8mb4), '', ?, 600000, '2100-01-01')"
 	}
-	t.expect(errOf(db.Exec(columns+values, key, result)), nil)
+	t.expect(errOf(db.Exec("INSERT INTO holdfast_done VALUES "+values, key, result)), nil)
 }
 
 // expectMarks checks the names of all marks that begin with the trial's name, without that beginning.

@@ -199,10 +199,14 @@ func TestATimeoutOfAnAdapterLeavesNoPermission(t *testing.T) {
 	})
 }
 
+type pluginPool struct{ *sql.DB }
+
+func (p pluginPool) GetDBConn() (*sql.DB, error) { return p.DB, nil }
+
 func TestGormsTimeoutLeavesNoPermissionBehindAPlugin(t *testing.T) {
 	onMySQL(t, func(t trial) {
 		orm, pool := t.openGorm(gorm.Config{DefaultTransactionTimeout: time.Second}), t.openPoolOfOne()
-		orm.Statement.ConnPool = struct{ *sql.DB }{pool}
+		orm.Statement.ConnPool = pluginPool{pool}
 		t.expect(holdfast.Transact(ctx, t.store, holdfast.FromGorm(orm), t.names, func(context.Context, *gorm.DB) error {
 			time.Sleep(1200 * time.Millisecond)
 			return nil
