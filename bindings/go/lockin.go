@@ -137,7 +137,6 @@ func (l transactionLock) takeOnPostgres(ctx context.Context, routine string) err
 
 // endWork sends the call of holdfast_end_work, even after ctx has ended. After an error, it has rolled back.
 func (l transactionLock) endWork(ctx context.Context, call string) error {
-	const pgxClosedBefore = "conn closed"
 	patient, cancel := patiently(ctx)
 	defer cancel()
 	err := l.tx.exec(patient, call)
@@ -148,7 +147,7 @@ func (l transactionLock) endWork(ctx context.Context, call string) error {
 	switch {
 	case patient.Err() != nil:
 		code, advice = "HF_EUNREACHABLE", fmt.Sprintf("the server has not answered within %v", databaseWait)
-	case err.Error() == pgxClosedBefore:
+	case wasPgxClosed(err):
 		code, advice = "HF_ETRANSACTION", "the work has closed the connection, or has ignored its failure"
 	case code == "HF_EUNREACHABLE":
 		advice = "the connection has broken, or the work has left rows unread; " + endedNote

@@ -114,6 +114,12 @@ func isFromPgx(value any) bool {
 	return t.Kind() == reflect.Pointer && strings.HasPrefix(t.Elem().PkgPath(), "github.com/jackc/pgx/")
 }
 
+// wasPgxClosed reports whether pgx has sent no statement because its connection was closed already.
+func wasPgxClosed(err error) bool {
+	unsent, ok := err.(interface{ SafeToRetry() bool })
+	return ok && unsent.SafeToRetry() && err.Error() == "conn closed"
+}
+
 // isInPgxTransaction reads db.Conn().PgConn().TxStatus(), the state that the server has reported last. A *pgx.Conn
 // needs no Conn, and a pool has neither method.
 func isInPgxTransaction(db any) bool {
