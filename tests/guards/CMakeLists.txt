@@ -29,10 +29,10 @@ if(HF_TEST_REDIS AND HF_TEST_ETCD AND ZOOKEEPER_LIB AND MARIADB_FOUND AND POSTGR
 endif()
 if(MARIADB_FOUND)
   hf_guard_test(mysql-lagging mysql sql/test_lagging)
-  hf_guard_test(mysql mysql sql/test_guard sql/test_once sql/test_open_transactions sql/test_scopes sql/test_servers sql/test_mysql
+  hf_guard_test(mysql mysql sql/test_guard sql/test_open_transactions sql/test_scopes sql/test_servers sql/test_mysql
                 sql/test_begin_end sql/test_protect)
   hf_guard_test(mysql-entries mysql sql/test_entries)
-  hf_guard_test(mysql-lock mysql sql/test_lock sql/test_lock_take_over sql/test_enter_leave)
+  hf_guard_test(mysql-lock mysql sql/test_lock sql/test_lock_take_over sql/test_work)
   hf_guard_test(mysql-migrations mysql sql/test_migrations)
   hf_guard_test(mysql-replace mysql sql/test_replace)
   hf_guard_test(mysql-production mysql sql/test_production)
@@ -41,7 +41,7 @@ if(MARIADB_FOUND)
 endif()
 if(TARGET example_deposit)
   list(APPEND env HF_DEPOSIT=$<TARGET_FILE:example_deposit>)
-  hf_guard_test(postgresql postgresql sql/test_guard sql/test_once sql/test_open_transactions sql/test_scopes sql/test_servers sql/test_postgresql
+  hf_guard_test(postgresql postgresql sql/test_guard sql/test_open_transactions sql/test_scopes sql/test_servers sql/test_postgresql
                 sql/test_protect)
   hf_guard_test(postgresql-copies postgresql sql/test_protected_copies sql/test_protect_manual sql/test_install sql/test_doctor
                 sql/test_bound_rules)
@@ -53,7 +53,7 @@ if(TARGET example_deposit)
   list(APPEND env HF_PGBOUNCER=yes)
   hf_guard_test(pgbouncer-lock postgresql sql/test_lock sql/test_lock_take_over)
   hf_guard_test(pgbouncer-take-over postgresql sql/test_take_over)
-  hf_guard_test(pgbouncer postgresql sql/test_guard sql/test_once sql/test_open_transactions sql/test_scopes sql/test_postgresql
+  hf_guard_test(pgbouncer postgresql sql/test_guard sql/test_open_transactions sql/test_scopes sql/test_postgresql
                 sql/test_protect)
   hf_test_command(NAME guards-pgbouncer-production TIMEOUT 480 ENV ${env}
                   COMMAND with_store postgresql env HF_RESOURCE=@URL@ ${pytest}

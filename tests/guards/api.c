@@ -113,9 +113,8 @@ static void texts_are_found_by_dialect(void **state)
 {
     (void)state;
     assert_string_equal(hf_guard_statement("Postgres", "guard"), "SELECT holdfast_guard($1)");
-    assert_string_equal(hf_guard_statement("mariadb", "once"), "CALL holdfast_once(?, ?, ?)");
+    assert_string_equal(hf_guard_statement("mariadb", "join"), "CALL holdfast_join(?, ?)");
     assert_string_equal(hf_guard_statement("sqlite", "complete"), "INSERT INTO holdfast_complete VALUES (?, ?)");
-    assert_string_equal(hf_guard_statement("mysql", "try_once"), "CALL holdfast_try_once(?, ?, ?, ?)");
     assert_null(hf_guard_statement("redis", "once"));
     assert_null(hf_guard_statement("sqlite", NULL));
     assert_null(hf_guard_schema(NULL, 0));

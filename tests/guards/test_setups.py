@@ -342,7 +342,7 @@ def test_postgresql_keeps_a_mark_in_a_crash_just_if_it_is_ready(site, level, dan
 
     def loses_a_mark(key):
         with closing(psycopg2.connect(url)) as connection:
-            connection.cursor().execute("SELECT holdfast_once(%s, '', 3600000)", (key,))
+            connection.cursor().execute("INSERT INTO holdfast_done VALUES (%s, '', '', '1 h', now() + '1 h')", (key,))
             connection.commit()
             start = sql(url, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'")
             os.kill(connection.get_backend_pid(), signal.SIGKILL)  # the server then recovers as after a crash

@@ -8,32 +8,21 @@ from transaction_lock import lock
 from trial import Wrong
 from worker import Refused
 
-# The first question after each commit finds no witness, as on a node of Galera that lags.
-LAGGING_CONFIRM = """CREATE PROCEDURE holdfast_confirm(nonce VARBINARY(255)) BEGIN
-    IF NOT @asked <=> nonce THEN
-        SET @asked = nonce, @holdfast_answer = NULL;
-        CALL holdfast_refuse('LK013', 'not committed');
-    END IF;
-    SET @holdfast_answer = CONCAT('hf1:', CONVERT(nonce USING ascii), ':committed');
-END"""
 # A standby cancels a query with this state when it conflicts with the recovery.
 CONFLICTING_QUESTION = """CREATE OR REPLACE FUNCTION public.pg_is_in_recovery() RETURNS bool LANGUAGE plpgsql
 AS $$BEGIN RAISE serialization_failure; END$$"""
-# Each call needs one of these. The routines that are left could do most of their work, but with weaker checks.
-DROP_NEWER_ROUTINES = {
-    "mysql": [f"DROP PROCEDURE holdfast_{name}" for name in ("begin_v2", "join_v2", "open_v2", "enter")],
+# Each call needs one of these.
+DROP_OPENINGS = {
+    "mysql": [f"DROP PROCEDURE holdfast_{name}" for name in ("begin", "join", "open", "begin_work")],
     "postgresql": ["DROP FUNCTION holdfast_open, holdfast_lock"],
 }
 
 
 def imitate_lag(database):
-    """tests/guards/sql/test_lagging.py has real servers that lag."""
-    if database.dialect == "mysql":
-        database("DROP PROCEDURE holdfast_confirm", LAGGING_CONFIRM)
-    else:
-        database("CREATE FUNCTION public.pg_is_in_recovery() RETURNS bool LANGUAGE sql AS 'SELECT true'",
-                 "CREATE FUNCTION public.txid_status(bigint) RETURNS text LANGUAGE sql AS $$SELECT 'in progress'$$",
-                 f"ALTER DATABASE {database.name} SET search_path = public, pg_catalog")
+    """On MySQL, the routine itself deals with a lag, which tests/guards/sql/test_lagging.py tries on real servers."""
+    database("CREATE FUNCTION public.pg_is_in_recovery() RETURNS bool LANGUAGE sql AS 'SELECT true'",
+             "CREATE FUNCTION public.txid_status(bigint) RETURNS text LANGUAGE sql AS $$SELECT 'in progress'$$",
+             f"ALTER DATABASE {database.name} SET search_path = public, pg_catalog")
 
 
 def lagging_server(trial):
@@ -43,15 +32,13 @@ def lagging_server(trial):
     imitate_lag(database)
     worker, words = trial.bench.new_worker(database), [trial.lock, "retries=2", f"sql={trial.increment(0)}"]
     outcome = worker(*words, "late=SELECT 1")
-    is_unknown = database.dialect == "postgresql" and "replica" in outcome.text
-    if database.balance(account) != 1 or not (outcome.ok or is_unknown):
+    if database.balance(account) != 1 or not (outcome.ok or "replica" in outcome.text):
         raise Wrong(f"the balance is {database.balance(account)}, and the outcome is {outcome}")
-    if database.dialect == "postgresql":
-        outcomes = [worker(*words, "late=ROLLBACK")]
-        database(CONFLICTING_QUESTION)
-        outcomes.append(worker(*words, "late=SELECT 1"))
-        if database.balance(account) != 2 + outcomes[0].ok or outcomes[1].invites_retry:
-            raise Wrong(f"the balance is {database.balance(account)}, and the outcomes are {outcomes}")
+    outcomes = [worker(*words, "late=ROLLBACK")]
+    database(CONFLICTING_QUESTION)
+    outcomes.append(worker(*words, "late=SELECT 1"))
+    if database.balance(account) != 2 + outcomes[0].ok or outcomes[1].invites_retry:
+        raise Wrong(f"the balance is {database.balance(account)}, and the outcomes are {outcomes}")
 
 
 def behind_proxysql(trial):
@@ -68,7 +55,7 @@ def missing_routines(trial):
     """Each call fails before its work, and names the remedy. After the installation, the same client goes on."""
     database = Database(trial.database.url)
     database.install()
-    database(*DROP_NEWER_ROUTINES[database.dialect])
+    database(*DROP_OPENINGS[database.dialect])
     account, worker = database.new_account(trial.accounts[0]), trial.bench.new_worker(database)
     calls = {"transact": [trial.lock, trial.key], "unguarded": [lock(trial.name)]}
     if trial.bench.language != "c":
@@ -98,7 +85,7 @@ def second_service(trial):
     if worker(command="install").ok:
         raise Wrong("an installation that has created nothing reports a success")
     database.install()
-    database(*DROP_NEWER_ROUTINES[database.dialect])
+    database(*DROP_OPENINGS[database.dialect])
     if (outcome := worker(command="install")).ok:
         raise Wrong("an installation that has left routines missing reports a success")
     if outcome.code != "HF_ETRANSACTION" or "owner" not in outcome.text:
@@ -111,8 +98,8 @@ def second_service(trial):
 
 
 DEPLOYMENTS = {
-    "mysql": {"lagging-server": lagging_server, "behind-proxysql": behind_proxysql,
-              "missing-routines": missing_routines, "upgrade-denied": second_service},
+    "mysql": {"behind-proxysql": behind_proxysql, "missing-routines": missing_routines,
+              "upgrade-denied": second_service},
     "postgresql": {"lagging-server": lagging_server, "missing-routines": missing_routines,
                    "upgrade-denied": second_service},
     "sqlite": {},

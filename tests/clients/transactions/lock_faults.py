@@ -5,6 +5,7 @@ from __future__ import annotations
 import functools
 import hashlib
 import re
+import threading
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -25,10 +26,10 @@ FOREIGN = re.compile(rb"(?i)\s*(UPDATE account|BEGIN|START TRANSACTION|COMMIT|RO
                      rb"SET (autocommit|SESSION|TRANSACTION))")
 IN_DOUBT = "may or may not have succeeded"
 AUTOCOMMITTED = re.compile(r"may have (been )?committed")
-BARE = ("datasource", "pg", "mysql2", "mariadb", "dbapi")  # their work may end the transaction; C refuses that
+BARE = ("datasource", "pg", "mysql2", "mariadb", "dbapi")  # nothing but the proof notices an end in their work
 JOIN_SEES_THE_COMMIT = ("spring-jdbc", "mybatis", "jpa", "jpa-in-view", "sqlalchemy", "django")
-NEED_A_THIRD_REQUEST = ("prisma", "dbapi")
 POOL_SIZE = 4  # of each worker
+LATE_S = 2.5
 CLEAN_UP_S = 5  # a library may give its connection back after the call has returned
 
 
@@ -145,19 +146,36 @@ def require_failure(trial: Trial, outcome: Outcome) -> None:
     judge(trial, outcome)
 
 
-def work_catches_a_deadlock(terms: Words, trial: Trial, writes_again: bool) -> None:
-    steps = [trial.increments[0], "pause", f"try={trial.increment(1)}", *trial.increments[1:] * writes_again]
+def work_catches_a_deadlock(terms: Words, ending: Words, trial: Trial) -> None:
+    steps = [trial.increments[0], "pause", f"try={trial.increment(1)}", *ending(trial)]
     require_failure(trial, call_into_deadlock(trial, *terms(trial), *steps))
 
 
-def work_catches_an_error(terms: Words, trial: Trial) -> None:
-    require_failure(trial, trial.bench.worker(0)(*terms(trial), *trial.increments, "try=SELECT nothing"))
+def work_catches_an_error(terms: Words, ending: Words, trial: Trial) -> None:
+    outcome = trial.bench.worker(0)(*terms(trial), *trial.increments, "try=SELECT nothing", *ending(trial))
+    require_failure(trial, outcome)
+
+
+def proof_is_late(trial: Trial) -> None:
+    """The reply to the proof of a failed transaction takes longer than a client might care to wait."""
+    def delay(_: Wire, text: bytes) -> None:
+        if has_failed.is_set():
+            has_failed.clear()
+            time.sleep(LATE_S)
+        elif b"SELECT nothing" in text:
+            has_failed.set()
+
+    has_failed = threading.Event()
+    with (worker := trial.bench.worker(0)).proxy.watching(delay):
+        outcome = worker(*locking(trial), *trial.increments, "try=SELECT nothing")
+    require_failure(trial, outcome)
 
 
 def work_ends_its_transaction(statement: str, trial: Trial) -> None:
-    """A rival takes the lock and commits before the work returns."""
+    """A rival waits for the lock. A client that sees the statement may refuse it."""
     worker, database = trial.bench.worker(0), trial.database
-    worker.start(*locking(trial), *trial.increments, "pause", f"sql={statement}", "pause")
+    ending = [f"try={each}" for each in statement.split(" and ")]
+    worker.start(*locking(trial), *trial.increments, "pause", *ending, "pause")
     worker.await_pause()
     steps = ["BEGIN", lock_in_sql(database, trial.name, 1000 * PATIENCE), *map(trial.increment, range(2)), "COMMIT"]
     with ThreadPoolExecutor(1) as pool:
@@ -165,14 +183,16 @@ def work_ends_its_transaction(statement: str, trial: Trial) -> None:
         worker.await_state(database.count_waiters)
         worker.resume()
         worker.await_pause()
+        worker.resume()
+        outcome = worker.finish()
         rival.result()
-    worker.resume()
-    trial.expect(outcome := worker.finish(), "ok", runs=1, effects=1 + (statement == "COMMIT"))
+    if outcome.code != "HF_ETRANSACTION" or trial.balances() not in ([1, 1], [1 + ("COMMIT" in statement)] * 2):
+        raise Wrong(f"the balances are {trial.balances()} after {outcome}")
     require_clean_connections(trial, outcome)
 
 
 def work_chooses_another_database(trial: Trial) -> None:
-    """The work does not switch back. `tenant` has the same schema as the lock's database, and `plain` has none."""
+    """Work that switches back has its proof. `tenant` has the same schema as the lock's database, and `plain` has none."""
     home, plain, tenant = trial.database, Database(trial.database.url), Database(trial.database.url)
     tenant.install()
     for database in plain, tenant:
@@ -184,15 +204,16 @@ def work_chooses_another_database(trial: Trial) -> None:
         new = Trial(trial.bench)
         is_permitted = f"LOCATE('{hashlib.sha256(new.name.encode()).hexdigest()[:32]}', @holdfast_passed) > 0"
         deposit = f"sql={new.increment(1).replace('account', f'{home.name}.account')} AND {is_permitted}"
-        outcome = worker(f"sql=USE {home.name}", *locking(new), new.increments[0], *steps, deposit)
-        outcome.require_ok()
+        outcome = worker(to_home, *locking(new), new.increments[0], *steps, deposit)
         judge_rows(new, outcome)
+        require_clean_connections(trial, outcome)
         return outcome
 
-    to_plain, to_tenant = f"sql=USE {plain.name}", f"sql=USE {tenant.name}"
-    for steps in [to_plain], [to_tenant], [to_tenant, lock("inner")], [to_tenant, lock("inner"), to_plain]:
-        require_clean_connections(trial, pay(*steps))
-    pay("sql=USE information_schema")  # it has other errors, and no room for the judge's routines
+    to_home, to_plain, to_tenant = (f"sql=USE {database.name}" for database in (home, plain, tenant))
+    pay(to_plain, to_home).require_ok()
+    pay(to_tenant, lock("inner")).require_ok()
+    if (outcome := pay(to_plain)).code not in ("ok", "HF_ETRANSACTION"):  # Java can go back for the proof
+        raise Refused(f"the outcome in a database without the routines is {outcome}")
     trial.bench.retire(worker)
 
 
@@ -208,7 +229,7 @@ def count_requests(trial: Trial) -> None:
 
     worker = trial.bench.worker(0)
     without = fewest()
-    if (own := fewest(*locking(trial)) - without) > 2 + (trial.bench.library in NEED_A_THIRD_REQUEST):
+    if (own := fewest(*locking(trial)) - without) > 2:
         raise Refused(f"the lock has cost {own} requests: {[bytes(trip[5:45]) for trip in worker.proxy.round_trips]}")
 
 
@@ -222,6 +243,15 @@ def faults_of_holdfast(bench: Bench) -> Iterator[Cell]:
             yield f"fault-{fault.value}{shape}-with-key", "transact", function
 
 
+# What the work does after it has caught an error.
+ENDINGS: dict[str, Words] = {
+    "return": lambda trial: [],
+    "write": lambda trial: trial.increments[1:],
+    "change-no-row": lambda trial: ["try=DELETE FROM account WHERE FALSE"],
+    "lock": lambda trial: [lock(trial.name)],
+}
+
+
 def faults_of_the_work(bench: Bench) -> Iterator[Cell]:
     """A join is judged only if it sees the end of the work or of the transaction."""
     calls: list[tuple[str, str, Words]] = [("", "unguarded", locking)]
@@ -231,14 +261,17 @@ def faults_of_the_work(bench: Bench) -> Iterator[Cell]:
         calls.append(("-joined", "joined", lambda trial: [trial.lock]))
     for suffix, form, terms in calls:
         if bench.database.dialect == "postgresql":
-            yield f"caught-error{suffix}", form, functools.partial(work_catches_an_error, terms)
+            yield f"caught-error{suffix}", form, functools.partial(work_catches_an_error, terms, ENDINGS["return"])
             continue
-        for ending, writes_again in ("return", False), ("write", True):
-            function = functools.partial(work_catches_a_deadlock, terms, writes_again=writes_again)
-            yield f"caught-deadlock-and-{ending}{suffix}", form, function
+        for name, ending in ENDINGS.items():
+            yield f"caught-deadlock-and-{name}{suffix}", form, functools.partial(work_catches_a_deadlock, terms, ending)
+    if bench.database.dialect == "postgresql":
+        yield "caught-error-and-lock", "unguarded", functools.partial(work_catches_an_error, locking, ENDINGS["lock"])
+        yield "caught-error-and-late-proof", "unguarded", proof_is_late
     if bench.library in BARE:
-        for statement in "COMMIT", "ROLLBACK":
-            yield f"last-step-{statement.lower()}", "unguarded", functools.partial(work_ends_its_transaction, statement)
+        for statement in "COMMIT", "ROLLBACK", "COMMIT and BEGIN", "ROLLBACK and BEGIN":
+            name = f"last-step-{statement.lower().replace(' ', '-')}"
+            yield name, "unguarded", functools.partial(work_ends_its_transaction, statement)
 
 
 def with_routines(function: Callable[[Trial], None], trial: Trial) -> None:

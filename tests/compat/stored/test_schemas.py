@@ -4,12 +4,15 @@
 import hashlib
 import re
 import secrets
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from itertools import count
 
 import pytest
 from database import DIALECT, Session, apply_schema
 from protection import DEPOSIT, IS_MYSQL, OWN_LOCK, doctor, guarded, protect
 from releases import has, releases, script
-from support import HOLDFAST, ROOT, output, refused, run, schema, stamp
+from support import HOLDFAST, eventually, output, refused, stamp
 from test_install import new_database, only, start_afresh
 from test_scopes import Scope, done
 from test_take_over import enter, take_over
@@ -18,6 +21,7 @@ NAME = f"guards-{DIALECT}"
 # Of the releases that have the same script, only the first runs.
 RELEASES = list({script(NAME, each): each for each in reversed(releases(since="0.2.0"))}.values())[::-1]
 WITH_RULES = [each for each in RELEASES if has(each, DIALECT, "rules")]
+UPGRADE = output(HOLDFAST, "schema", "--guards", *["--replace"] * IS_MYSQL, DIALECT)
 REQUEST, KEEP_MS, WAIT_MS = hashlib.sha256(b"19.90").hexdigest(), 10**9, 60_000
 
 
@@ -117,7 +121,7 @@ def test_the_installer_keeps_all_rows_and_settings(release, tmp_path):
     if has(release, DIALECT, "take-over"):
         call(old, "take_over", 17)
     rows = rows_of(old)
-    apply_schema(old.url)
+    apply_schema(old.url, UPGRADE)
     new = Session(old.url)
     assert rows_of(new) == rows
     findings = doctor(new.url)
@@ -138,8 +142,12 @@ def test_the_installer_keeps_all_rows_and_settings(release, tmp_path):
 @pytest.mark.parametrize("release", RELEASES)
 def test_an_old_schema_and_the_loss_of_its_table_are_noticed(release, tmp_path):
     session = released_database(release, tmp_path)
-    if DIALECT != "sqlite" and release != RELEASES[-1]:
+    if DIALECT != "sqlite":
         assert "danger schema: the schema is old" in doctor(session.url)
+    if IS_MYSQL:
+        with refused("LK017"):
+            apply_schema(session.url)
+        apply_schema(session.url, UPGRADE)
     session("DROP TABLE holdfast_done")
     start_afresh(session, "was dropped")
 
@@ -149,7 +157,7 @@ if DIALECT != "sqlite":
     def test_take_over_works_in_the_oldest_tables(tmp_path):
         session = released_database(RELEASES[0], tmp_path)
         fill(session, RELEASES[0])
-        apply_schema(session.url)
+        apply_schema(session.url, UPGRADE)
         take_over(session, 1)
         silent, later = Session(session.url), Session(session.url)
         enter(silent, stamp(3))
@@ -171,31 +179,54 @@ def test_the_doctor_finds_a_replaced_column_of_an_old_rule(release, tmp_path):
         session(f"ALTER TABLE account DROP {column}; ALTER TABLE account RENAME former TO {column}")
 
 
-def fingerprint(body):
-    value = 0xCBF29CE484222325
-    for byte in re.sub(r"(?s)-- [^\n]*|/\*.*?\*/|\*/|_ascii|_binary|_utf8mb4|\s", "", body).encode():
-        value = (value ^ byte) * 0x100000001B3 % 2**64
-    return f"{value:016x}"
-
-
-def fingerprints(text):
-    """Those of each procedure, on MySQL and on MariaDB."""
-    bodies = re.findall(r"(?s)CREATE PROCEDURE IF NOT EXISTS (\w+).*?(BEGIN.*?) ?//\n", text)
-    return {f"{name} {fingerprint(each)}" for name, body in bodies for each in (body, body.replace("/*M!", ""))}
-
-
-@only("mysql")
 @pytest.mark.parametrize("release", RELEASES)
-def test_outdated_procedures_are_named_and_replaced(release, tmp_path):
-    outdated = fingerprints(script(NAME, release)) - fingerprints(schema(DIALECT))
-    listed = (ROOT / "src/guards/mysql/script.sql").read_text()
-    assert [line for line in outdated if line not in listed] == [], "add these lines to `repaired` in script.sql"
-    session = released_database(release, tmp_path)
+def test_the_releases_clients_work_during_the_upgrade(release, tmp_path):
+    """Their stamps race, so only the guard keeps their deposits apart."""
+    session, fences, paid, stop = released_database(release, tmp_path), count(1), [], threading.Event()
+    session("CREATE TABLE account AS SELECT 1 AS id, 0 AS balance")
     fill(session, release)
-    apply_schema(session.url)
-    findings = run(HOLDFAST, "doctor", "--production", "--no-store", "--guards", session.url).stdout
-    assert set(re.findall(r"note +schema +(\w+) is outdated", findings)) == {line.split()[0] for line in outdated}
-    apply_schema(session.url, output(HOLDFAST, "schema", "--guards", "--replace", DIALECT))
+
+    def work():
+        own = Session(session.url)
+        while not stop.wait(0.005):
+            fence = next(fences)
+            own.begin("IMMEDIATE" if DIALECT == "sqlite" else "")
+            try:
+                call(own, "guard", stamp(fence, name="busy"))
+                call(own, "once", f"order {fence}", "", KEEP_MS)
+                own.deposit()
+                own("COMMIT")
+                paid.append(fence)
+            except Exception as error:
+                own.rollback()
+                if not re.search("LK001|PROCEDURE .* does not exist", str(error)):  # MySQL drops what it replaces
+                    raise
+
+    def await_deposits():
+        wanted = len(paid) + 10
+        eventually(lambda: len(paid) >= wanted or any(worker.done() for worker in workers))
+
+    with ThreadPoolExecutor(3) as pool:
+        workers = [pool.submit(work) for _ in range(3)]
+        try:
+            await_deposits()
+            apply_schema(session.url, UPGRADE)
+            await_deposits()
+        finally:
+            stop.set()
+    assert [worker.result() for worker in workers] == [None] * 3
+    assert (session.balance(), session.count("holdfast_done WHERE name LIKE 'order %'")) == (10 * len(paid), len(paid))
     assert "fine schema: the schema is current" in doctor(session.url)
     check_stamps(session, release)
     check_marks(session, release)
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_uninstalling_removes_the_releases_routines_too(release, tmp_path):
+    if DIALECT == "sqlite":
+        return
+    session = released_database(release, tmp_path)
+    apply_schema(session.url, UPGRADE)
+    apply_schema(session.url, output(HOLDFAST, "schema", "--guards", "--uninstall", DIALECT))
+    here = "DATABASE()" if IS_MYSQL else "current_schema()"
+    assert session(f"SELECT routine_name FROM information_schema.routines WHERE routine_schema = {here}") == []

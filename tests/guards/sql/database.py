@@ -2,6 +2,7 @@
 """A connection to the database under test. It is in autocommit until begin()."""
 
 import re
+import secrets
 import sqlite3
 from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor, wait
@@ -54,6 +55,8 @@ class Session:
 
     def __call__(self, sql: str, *parameters: object) -> list[Any]:
         """Runs SQL, or the guards' statement of that name."""
+        if sql == "once" and DIALECT != "sqlite":
+            return self.write_mark(*parameters)
         sql = STATEMENTS.get(sql, sql)
         cursor = self.connection.cursor()
         if DIALECT == "sqlite":
@@ -61,6 +64,15 @@ class Session:
         else:
             cursor.execute(re.sub(r"\?|\$\d", "%s", sql), parameters or None)
         return list(cursor.fetchall()) if cursor.description else []
+
+    def write_mark(self, key: Any, request: Any, keep_ms: Any) -> list[Any]:
+        """A scope without work. It fails with the codes of SQLite's statement "once", so that tests can serve all three."""
+        nonce, hex_key = secrets.token_hex(16), key.encode().hex()
+        rows = self("open", nonce, "-", hex_key, request or "-", keep_ms, 60_000)
+        state = (self("answer") if DIALECT == "mysql" else rows)[0][0].removeprefix(f"hf1:{nonce}:")
+        if state != "run":
+            raise RuntimeError(f"{'LK007' if state in ('mismatch', 'unfinished') else 'LK006'}: {state}")
+        return self("close", nonce, hex_key, b"paid".hex())
 
     def begin(self, level: str = "") -> None:
         if level and DIALECT == "mysql":

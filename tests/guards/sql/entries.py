@@ -7,14 +7,13 @@ from contextlib import contextmanager
 from protection import IS_MYSQL
 
 HOUR_MS = 3_600_000
-SCOPES = ["open", "open_v2", "begin", "begin_v2"] if IS_MYSQL else ["open"]
-GUARDS = ["guard", "join", *["join_v2"] * IS_MYSQL, *SCOPES]
-MARKS = ["once", "try_once", *SCOPES]
-WITHOUT_A_WAIT = ["guard", "once"]
+SCOPES = MARKS = ["open", "begin"] if IS_MYSQL else ["open"]
+GUARDS = ["guard", "join", *SCOPES]
+WITHOUT_A_WAIT = ["guard"]
 
 
 class Entry:
-    """One use of a routine. A routine that takes only stamps, or only a key, ignores the other."""
+    """One use of a routine. A routine that takes only stamps ignores the key."""
 
     def __init__(self, routine, session, stamps, key="", request="", keep_ms=HOUR_MS, wait_ms=60_000):
         self.routine, self.session, self.stamps, self.nonce = routine, session, stamps, secrets.token_hex(16)
@@ -29,12 +28,7 @@ class Entry:
         """Returns the state as holdfast_open words it."""
         if self.routine in SCOPES:
             return self.open_scope()
-        if self.routine == "once":
-            return self.once()
-        if self.routine == "try_once":
-            ((state, result),) = self.call("try_once", self.key, self.request, self.keep_ms, self.wait_ms)
-            return f"done:{result.hex()}" if state == "done" else state
-        rest = {"guard": [], "join": [self.wait_ms], "join_v2": [self.wait_ms, False]}[self.routine]
+        rest = [self.wait_ms] * (self.routine == "join")
         for stamp in self.stamps:
             self.call(self.routine, stamp, *rest)
         return "run"
@@ -44,23 +38,11 @@ class Entry:
         rows = self.call(self.routine, self.nonce, *terms, *[False] * self.routine.startswith("begin"))
         return (self.session("answer") if IS_MYSQL else rows)[0][0].removeprefix(f"hf1:{self.nonce}:")
 
-    def once(self):
-        try:
-            self.call("once", self.key, self.request, self.keep_ms)
-            return "run"
-        except Exception as error:
-            if "LK006" not in str(error) and "LK007" not in str(error):
-                raise
-            self.session.rollback()
-            return "mismatch" if "LK007" in str(error) else f"done:{self.session('result', self.key)[0][1].hex()}"
-
     def leave(self):
         if self.routine.startswith("begin"):
             self.call("end", self.nonce, b"paid".hex(), False)
         elif self.routine in SCOPES:
             self.call("close", self.nonce, self.hex_key, b"paid".hex())
-        elif self.routine in MARKS:
-            self.call("complete", self.key, b"paid")
 
     @contextmanager
     def transaction(self):

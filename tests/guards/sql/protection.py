@@ -44,7 +44,7 @@ def guarded(session, *names, key="-"):
     opening = (nonce, stamps, key, "-", 60_000, 60_000)
     session.begin()
     try:
-        session(*(("begin_v2" if names else "begin", *opening, True) if IS_MYSQL else ("open", *opening)))
+        session(*(("begin", *opening, True) if IS_MYSQL else ("open", *opening)))
         yield
         session(*(("end", nonce, "-", False) if IS_MYSQL else ("close", nonce, key, "-")))
     except BaseException:

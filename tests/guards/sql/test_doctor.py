@@ -50,7 +50,7 @@ DAMAGE = {
     "mysql": [
         *ON_SERVERS,
         ("DROP PROCEDURE holdfast_close", "danger schema: .*lacks holdfast_close;"),
-        ("DROP PROCEDURE holdfast_join; CREATE PROCEDURE holdfast_join() BEGIN END",
+        ("DROP PROCEDURE holdfast_join; CREATE PROCEDURE holdfast_join() COMMENT 'revision 01' BEGIN END",
          "danger .*altered in holdfast_join;"),
         ("DROP PROCEDURE holdfast_silence; CREATE DEFINER = nobody PROCEDURE holdfast_silence(OUT s INT) BEGIN END",
          "danger rights: .*DEFINER"),
@@ -164,10 +164,10 @@ if DIALECT != "sqlite":
         user = f"teller_{uuid.uuid4().hex[:8]}"
         shop(f"CREATE USER {user}")
         shop(f"GRANT SELECT ON holdfast_done TO {user}")
-        for name in re.findall(r"PROCEDURE IF NOT EXISTS (?!holdfast_enter|holdfast_leave)(\w+)", schema(DIALECT)):
+        for name in re.findall(r"PROCEDURE IF NOT EXISTS (?!holdfast_begin_work|holdfast_end_work)(\w+)", schema(DIALECT)):
             shop(f"GRANT EXECUTE ON PROCEDURE {name} TO {user}")
         url = shop.url.replace("app@", f"{user}@")
-        for name in "enter", "leave":
+        for name in "begin_work", "end_work":
             assert re.search(f"note locks: for transaction locks, .*holdfast_{name}", doctor(url))
             shop(f"GRANT EXECUTE ON PROCEDURE holdfast_{name} TO {user}")
         assert not re.search("danger|transaction lock", doctor(url))

@@ -73,7 +73,7 @@ def test_a_stale_stamp_is_refused_at_each_position(routine, new, name):
 
 
 def pay_after_a_wait(entry):
-    """After a wait of more than a second, holdfast_begin_v2 asks for a new transaction."""
+    """After a wait of more than a second, holdfast_begin asks for a new transaction."""
     try:
         return entry.pay()
     except Exception as error:

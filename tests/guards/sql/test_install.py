@@ -97,7 +97,8 @@ def test_the_remedies_suit_a_strict_server(shop):
 def test_a_mark_can_last_for_ever(shop):
     shop.begin()
     shop("once", "charge", "", 10**14)
-    shop("complete", "charge", b"paid")
+    if DIALECT == "sqlite":
+        shop("complete", "charge", b"paid")
     shop("COMMIT")
     far = "julianday('5000-01-01')" if DIALECT == "sqlite" else "'5000-01-01'"
     assert shop.count(f"holdfast_done WHERE expires_at > {far}") == 1
@@ -191,7 +192,7 @@ def test_a_missing_definer_is_named(shop, tmp_path):
     with refused("LK015.*CREATE USER.*gone@%"):
         apply_schema(copy.url)
     with refused("LK015.*CREATE USER.*gone@%"):
-        Session(copy.url.replace("app@", "deployer@"))("CALL holdfast_check_definer()")
+        Session(copy.url.replace("app@", "deployer@"))("CALL holdfast_check_schema('-')")
     copy("CREATE USER gone ACCOUNT LOCK")
     copy(f"GRANT SELECT, INSERT, UPDATE, DELETE, EXECUTE, TRIGGER ON {name}.* TO gone")
     apply_schema(copy.url)
@@ -220,9 +221,9 @@ def test_the_list_of_what_exists_is_never_cut(shop):
 @only("mysql")
 def test_the_checks_leave_no_transaction_open(shop):
     shop("SET autocommit = 0")
-    for check in "marks", "definer":
+    for existing in None, "-":
         shop("SELECT * FROM holdfast_done")  # as an installer's query of the catalog, it begins a transaction
-        shop(f"CALL holdfast_check_{check}()")
+        shop("CALL holdfast_check_schema(?)", existing)
         shop("SET TRANSACTION ISOLATION LEVEL READ COMMITTED")  # the server refuses this inside a transaction
 
 
@@ -287,7 +288,7 @@ def test_a_changed_schema_is_not_current(shop):
     whole = shop("SELECT holdfast_schema_digest('public'::regnamespace)")
     for change in (
         "CREATE OR REPLACE FUNCTION holdfast_guard(mine text) RETURNS void LANGUAGE sql AS ''",
-        "DROP FUNCTION holdfast_once",
+        "DROP FUNCTION holdfast_end_work",
         "DROP TRIGGER holdfast_at_commit ON holdfast_done",
     ):
         shop(change)
@@ -300,7 +301,7 @@ def test_a_changed_schema_is_not_current(shop):
 def test_the_revision_rises_with_each_change():
     text = schema(DIALECT)
     found = re.search(r"revision CONSTANT int := (\d+)", text)[1], hashlib.sha256(text.encode()).hexdigest()[:8]
-    assert found == ("8", "d0051aea"), "raise the revision and add a migration for Django, or nobody gets your change"
+    assert found == ("9", "7d0ba1b7"), "raise the revision and add a migration for Django, or nobody gets your change"
 
 
 def test_the_schema_keeps_the_words_that_clients_read():

@@ -20,11 +20,7 @@ from test_protected_copies import database, follow, has_arrived, server
 
 GALERA = "/usr/lib/galera/libgalera_smm.so"
 SMALL = ["--innodb-log-file-size=8M", "--innodb-buffer-pool-size=32M"]
-TMP = "/var/tmp"  # MariaDB's AppArmor profile allows this folder, but not every $TMPDIR
-# A node of Galera fails like this in about one of five calls if it is busy and the witness has only just arrived.
-CONFLICTING_CONFIRM = """CREATE PROCEDURE holdfast_confirm(nonce VARBINARY(255))
-    SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = 1213"""
-
+TMP = "/var/tmp"  
 
 def witnessed(session):
     nonce = begin(session, stamp(1), key=b"")
@@ -38,12 +34,12 @@ def check_that_a_rollback_is_certain(session, asked):
     session("ROLLBACK")
     rows = asked.count("holdfast_done")
     with refused("LK013"):
-        asked.transact("recheck", nonce)
+        asked.transact("confirm", nonce)
     assert asked.count("holdfast_done") == rows
 
 
 def test_a_single_server_knows_both_outcomes(old, new):
-    new.transact("recheck", witnessed(old))
+    new.transact("confirm", witnessed(old))
     assert state(new) == "committed"
     assert new.count("holdfast_done") == 0
     check_that_a_rollback_is_certain(old, new)
@@ -53,12 +49,12 @@ def test_a_witness_that_cannot_be_deleted_still_proves_the_commit():
     with server() as admin:
         session = database(admin, "shop")
         apply_schema(session.url)
-        session("DROP PROCEDURE holdfast_confirm")
-        session(CONFLICTING_CONFIRM)
-        session.transact("recheck", witnessed(Session(session.url)))
+        nonce = witnessed(Session(session.url))
+        session("CREATE TRIGGER conflict BEFORE DELETE ON holdfast_done FOR EACH ROW SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = 1213")
+        session.transact("confirm", nonce)
         assert state(session) == "committed"
         with refused("1213"):
-            session.transact("recheck", "0" * 32)
+            session.transact("confirm", "0" * 32)
 
 
 def test_a_replica_gives_no_verdict():
@@ -75,7 +71,7 @@ def test_a_replica_gives_no_verdict():
         for is_read_only in 1, 0:
             replica("SET GLOBAL read_only = ?", is_read_only)
             with refused("a replica"):
-                replica.transact("recheck", witnessed(source))
+                replica.transact("confirm", witnessed(source))
         check_that_a_rollback_is_certain(replica, replica)
 
 
@@ -153,7 +149,7 @@ def test_a_node_of_galera_catches_up():
             rows = second.count("holdfast_done")
             nonce = witnessed(source)
             has_lagged = second.count("holdfast_done") == rows
-            second.transact("recheck", nonce)
+            second.transact("confirm", nonce)
             assert state(second) == "committed"
             return has_lagged
 

@@ -6,7 +6,7 @@ import json
 import random
 import time
 from concurrent.futures import ThreadPoolExecutor, wait
-from contextlib import closing, contextmanager
+from contextlib import closing, contextmanager, nullcontext
 
 import pytest
 from database import LEVELS, Session, blocked
@@ -40,8 +40,6 @@ def locked(session, *names, **options):
         session("COMMIT")
     finally:
         session.rollback()
-        if IS_MYSQL:
-            session("clear")
 
 
 def deposit(session, *names, **options):
@@ -332,28 +330,57 @@ def protected(new):
     protect(new, mode="off")
 
 
+@only("postgresql")
 def test_it_satisfies_a_protected_table_while_it_lasts(protected):
     deposit(protected, "a", NAME)
     with refused("LK012"):
         protected(DEPOSIT)
     with refused("LK012"), locked(protected, "a"):
-        before = IS_MYSQL and protected("passed")[0]
         protected("SAVEPOINT nested")
         lock(protected, "a", NAME)
         protected("ROLLBACK TO nested")
-        if IS_MYSQL:
-            protected("restore", *before)
         protected(DEPOSIT)
     assert protected.balance() == 10
 
 
-@pytest.mark.parametrize("routine", [each for each in SCOPES if each != "begin_v2"])
+@only("mysql")
+def test_it_gives_no_permission_that_could_outlast_it(protected):
+    with refused("LK012"):
+        deposit(protected, NAME)
+    with refused("LK012"):
+        protected(DEPOSIT)
+
+
+@only("postgresql")
+def test_a_statement_timeout_ends_the_wait_as_a_busy_lock(old, new):
+    hold(old, NAME)
+    new("SET statement_timeout = '2s'")
+    with refused("lock timeout"):
+        hold(new, NAME)
+    new.rollback()
+    new("RESET statement_timeout")
+
+
+@only("postgresql")
+@pytest.mark.parametrize("end", ["COMMIT AND CHAIN", "ROLLBACK AND CHAIN", "ROLLBACK TO earlier", "RELEASE earlier"])
+def test_the_work_has_a_proof_only_in_its_own_transaction(new, end):
+    new("BEGIN; SAVEPOINT earlier")
+    for tag in "ab":
+        new("begin_work", tag, digest(NAME), 0)
+    new("end_work", "a")
+    new(end)
+    with nullcontext() if end.startswith("RELEASE") else refused("LK010"):
+        new("end_work", "b")
+
+
+@pytest.mark.parametrize("routine", SCOPES)
 def test_it_combines_with_a_key(protected, routine):
     for _ in range(2):
         with Entry(routine, protected, ["-"], key="order").transaction() as state:
             if state == "run":
-                lock(protected, NAME)
+                protected("begin_work", "0" * 32, digest(NAME), *(["-", 0, 1] if IS_MYSQL else [0]))
                 protected.deposit()
+                protected("end_work", "0" * 32, *[2] * IS_MYSQL)
     assert protected.balance() == 10
 
 

@@ -10,7 +10,7 @@ from entries import Entry
 from protection import IS_MYSQL
 from support import refused, stamp
 from test_install import only
-from test_lock import NAME, check_one_of_two_commits, deposit, hold, lock
+from test_lock import NAME, check_one_of_two_commits, deposit, digest, hold, lock
 from test_take_over import LONG_MS, PAST_SILENCE_MS, TIMEOUT, check_ended, enter, new_account, take_over, without_pooler
 
 
@@ -18,7 +18,7 @@ def wait_for(session, wait_ms=LONG_MS):
     """On MySQL, a second connection looks at the holder meanwhile."""
     waiter, outside = ThreadPoolExecutor(1).submit(hold, session, NAME, wait_ms=wait_ms), Session(session.url)
     while IS_MYSQL and not waiter.done():
-        outside("end_silent_holders", NAME)
+        outside("end_silent", digest(NAME))
         time.sleep(0.2)
     waiter.result(90)
 
@@ -50,7 +50,7 @@ def test_a_stores_holder_ends_it_too(old, new):
 @without_pooler
 def test_the_manuals_rights_are_enough(new):
     url = new_account(new)
-    for routine in ["lock", "end_silent_holders", "digests", "lock_holder"] * IS_MYSQL:
+    for routine in ["lock"] * IS_MYSQL:
         new(f"GRANT EXECUTE ON PROCEDURE holdfast_{routine} TO {url.split('//')[1].split('@')[0]}")
     silent, later = Session(url), Session(url)
     hold(silent, NAME)

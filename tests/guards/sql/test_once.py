@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The mark that commits with the work, in every SQL database."""
+"""SQLite's mark, which commits with the work. test_scopes.py has that of the other databases."""
 
 import time
 

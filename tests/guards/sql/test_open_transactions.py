@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: MIT
 """The routines for a transaction that is already open, in every SQL database."""
 
-import pytest
 from database import DIALECT, Session, blocked
 from support import check_age, check_order, refused, stamp
+from test_install import only
 
 HOUR_MS = 3_600_000
 
@@ -12,14 +12,14 @@ def wait(ms: int) -> list[int]:
     return [] if DIALECT == "sqlite" else [ms]
 
 
-def try_once(session: Session, request: str, wait_ms: int = 60_000) -> tuple[str, bytes]:
+def try_once(session: Session, request: str) -> tuple[str, bytes]:
     try:
-        rows = session("try_once", "job", request, HOUR_MS, *wait(wait_ms))
+        session("try_once", "job", request, HOUR_MS)
     except Exception as error:
-        if DIALECT != "sqlite" or "LK00" not in str(error):
+        if "LK00" not in str(error):
             raise
         return ("done", session("result", "job")[0][1]) if "LK006" in str(error) else ("mismatch", b"")
-    return (rows[0][0], bytes(rows[0][1] or b"")) if rows else ("run", b"")
+    return "run", b""
 
 
 def test_join_judges_stamps_as_the_guard_does(new: Session) -> None:
@@ -42,6 +42,7 @@ def test_a_refused_join_keeps_earlier_writes(old: Session, new: Session) -> None
     assert new.balance() == 20
 
 
+@only("sqlite")
 def test_try_once_answers_and_keeps_earlier_writes(old: Session, new: Session) -> None:
     old.begin()
     assert try_once(old, "r") == ("run", b"")
@@ -58,8 +59,8 @@ def test_try_once_answers_and_keeps_earlier_writes(old: Session, new: Session) -
 
 if DIALECT != "sqlite":
 
-    @pytest.mark.parametrize("call", [("join", stamp(1), 0), ("try_once", "job", "", HOUR_MS, 0)])
-    def test_autocommit_and_a_long_wait_are_refused(old: Session, new: Session, call: tuple[str, ...]) -> None:
+    def test_autocommit_and_a_long_wait_are_refused(old: Session, new: Session) -> None:
+        call = "join", stamp(1), 0
         with refused("LK004"):
             new(*call)
         old.begin()

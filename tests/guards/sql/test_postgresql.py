@@ -76,8 +76,6 @@ def test_unrelated_names_do_not_conflict_at_serializable(old: Session, new: Sess
             session("once", name, "", 10**9)
     time.sleep(0.01)
     for name, session in ("a", old), ("b", new):
-        if marks:
-            session("complete", name, b"paid")
         session("SET CONSTRAINTS ALL IMMEDIATE")  # as a commit does
     old("COMMIT")
     new("COMMIT")
@@ -102,8 +100,7 @@ def test_psql_example(new: Session, url: str) -> None:
 
 @pytest.mark.parametrize("payload, is_done", [("", True), ("5 EUR", False)])
 def test_psql_example_honours_an_earlier_mark(new: Session, url: str, payload: str, is_done: bool) -> None:
-    for sql in ("BEGIN", f"SELECT holdfast_once('first', '{payload}', 3600000)", "COMMIT"):
-        new(sql)
+    new("INSERT INTO holdfast_done VALUES ('first', ?, NULL, '1 h', now() + '1 h')", payload)
     result = run(HOLDFAST, "run", "account:1", "--", ROOT / "examples/guards/deposit.sh", url, "first")
     assert (result.returncode == 0, "mismatch" in result.stderr) == (is_done, not is_done)
     assert new.balance() == 0

@@ -196,7 +196,7 @@ def test_the_documented_rights_are_enough(new, url):
     new("CREATE USER teller")
     rights = ["SELECT, INSERT, UPDATE ON holdfast_guards, holdfast_done"]
     if IS_MYSQL:
-        routines = "begin_v2", "join_v2", "mark_name", "open_mark", "end"
+        routines = "begin", "join", "write_mark", "end"
         rights = [f"EXECUTE ON PROCEDURE holdfast_{name}" for name in routines]
     for right in "SELECT, UPDATE ON account", *rights:
         new(f"GRANT {right} TO teller")
@@ -245,9 +245,9 @@ if IS_MYSQL:
 
 else:
 
-    def test_each_released_routine_admits_writes_until_its_rollback(new):
+    def test_each_routine_admits_writes_until_its_rollback(new):
         protect(new)
-        calls = ("guard", stamp(1)), ("join", stamp(1), 100), ("once", "a", "", 100), ("try_once", "b", "", 100, 100)
+        calls = ("guard", stamp(1)), ("join", stamp(1), 100), ("once", "a", "", 100)
         new.guard(stamp(1))
         for call in calls:
             new.begin()
@@ -261,9 +261,9 @@ else:
 
     def test_a_key_that_is_done_admits_nothing(new):
         protect(new)
-        new.transact("try_once", "job", "", 60_000, 100, deposit=True)
+        new.transact("once", "job", "", 60_000, deposit=True)
         with refused("LK012"):
-            new.transact("try_once", "job", "", 60_000, 100, deposit=True)
+            new.transact("open", "0" * 32, "-", b"job".hex(), "-", 60_000, 100, deposit=True)
 
     def test_the_list_and_the_removal(new):
         new("CREATE TABLE other (id INT)")
@@ -281,7 +281,9 @@ else:
         protect(new)
         new.begin()
         protect(new, mode="off")
-        old.transact("SET LOCAL lock_timeout = '5s'; SELECT holdfast_guard(?), holdfast_once('a', '', 9)", stamp(1))
+        old("BEGIN; SET LOCAL lock_timeout = '5s'; SELECT holdfast_guard(?)", stamp(1))
+        old("once", "a", "", 9)
+        old("COMMIT")
         assert old.count("holdfast_done") == 1
 
     def test_calls_pass_while_the_first_rule_waits_for_a_long_one(old, new, url):

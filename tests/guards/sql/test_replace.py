@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""`holdfast schema --guards --replace mysql`. upgrade.py tries it on the schema of each release."""
+"""`holdfast schema --guards --replace mysql`. tests/compat/stored tries it on the schema of each release."""
 
 import re
 import uuid
@@ -59,40 +59,50 @@ def test_a_request_that_would_replace_nothing_is_refused() -> None:
         assert (result.returncode, result.stdout) == (64, ""), words
 
 
+def test_the_plain_script_names_this_one_and_spares_a_later_revision(shop: Session) -> None:
+    shop("ALTER PROCEDURE holdfast_guard COMMENT 'revision 99'")
+    apply_schema(shop.url)
+    spoil(shop, "holdfast_prune")
+    with refused("LK017.*--replace"):
+        apply_schema(shop.url)
+
+
+def test_the_installers_know_each_procedure_that_has_a_revision() -> None:
+    revised = re.findall(r"EXISTS holdfast_(\w+)\((?:(?!BEGIN)[\s\S])*COMMENT '(revision \d+)'", schema("mysql"))
+    revision, names = re.search(r"(?s)< '(revision \d+)'.* IN \((.*?)\) AS is_outdated", schema("mysql")).groups()
+    assert sorted(revised) == sorted((name, revision) for name in re.findall(r"\w+", names))
+
+
 def test_it_combines_with_the_other_options(shop: Session) -> None:
     spoil(shop, "holdfast_take_over", "holdfast_prune")
     tool = Session(shop.url, client_flag=CLIENT.MULTI_STATEMENTS)
-    tool(script("--no-delimiter", "--take-over", "45s", "--except", "holdfast_prune"))
+    tool.connection.cursor().execute(script("--no-delimiter", "--take-over", "45s", "--except", "holdfast_guard"))
     assert tool("SELECT @@lock_wait_timeout = @@global.lock_wait_timeout") == [(1,)]
-    assert re.search("(?s)altered in holdfast_prune;.*for 45 s", doctor(shop.url))
+    assert re.search(f"(?s){CURRENT}.*for 45 s", doctor(shop.url))
 
 
 def test_it_can_run_again_after_each_statement(shop: Session) -> None:
-    text = script(*only_for("holdfast_check_marks"))
+    text = script(*only_for("holdfast_guard"))
     steps = re.findall(STEPS, text.replace("DELIMITER //\n", ""))
     for count in range(1, len(steps)):
-        spoil(shop, "holdfast_check_marks")
+        spoil(shop, "holdfast_guard")
         with closing((dying := Session(shop.url)).connection):
             for step in steps[:count]:
                 dying(step)
         for step in steps:
             shop(step)
-        shop("RENAME TABLE holdfast_done TO lost")
-        with refused("LK014"):
-            shop("CALL holdfast_check_marks()")
-        shop("RENAME TABLE lost TO holdfast_done")
-    check_history(shop)
+        check_history(shop)
 
 
 def test_only_the_definer_replaces_and_other_rights_stay(shop: Session) -> None:
     user = f"teller_{uuid.uuid4().hex[:8]}"
     shop(f"CREATE USER {user}")
-    shop(f"GRANT EXECUTE ON PROCEDURE holdfast_guard TO {user}")
+    shop(f"GRANT EXECUTE ON PROCEDURE holdfast_bypass TO {user}")
     shop(f"GRANT EXECUTE ON PROCEDURE holdfast_prune TO {user}")
     apply_schema(shop.url, script())
     teller = Session(shop.url.replace("app@", f"{user}@"))
     check_history(shop)
-    teller.guard(stamp(3))
+    teller("CALL holdfast_bypass(0)")
     if is_mariadb(shop):
         teller("CALL holdfast_prune()")
     else:
@@ -100,9 +110,9 @@ def test_only_the_definer_replaces_and_other_rights_stay(shop: Session) -> None:
             teller("CALL holdfast_prune()")
     shop("DROP PROCEDURE holdfast_prune")
     shop(f"CREATE DEFINER = {user} PROCEDURE holdfast_prune() BEGIN END")
-    with refused(f"run this script as {user}@%, the DEFINER of holdfast_prune"):
+    with refused(f"install the schema as {user}@%, the DEFINER of holdfast_prune"):
         apply_schema(shop.url, script())
-    assert "altered in holdfast_prune;" in doctor(shop.url)
+    assert "outdated: holdfast_prune;" in doctor(shop.url)
 
 
 def test_other_names_pass_while_it_waits_for_a_transaction(shop: Session) -> None:
@@ -123,7 +133,7 @@ def test_other_names_pass_while_it_waits_for_a_transaction(shop: Session) -> Non
 def test_the_doctor_tells_a_later_repair_from_damage(shop: Session) -> None:
     [body] = [step for step in re.findall(STEPS, schema("mysql")) if "EXISTS holdfast_prune(" in step]
     changed = body.replace("8 * 86400", "9 * 86400")
-    later = re.sub(r"`X''(\d+)`", lambda marker: f"`X''{int(marker[1]) + 1}`", changed)
+    later = re.sub(r"revision \d+", "revision 99", changed)
     for text, finding in (changed, "danger schema: the schema was altered in"), (later, "note schema: a later release"):
         shop("DROP PROCEDURE holdfast_prune")
         shop(text)

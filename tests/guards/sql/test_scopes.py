@@ -82,20 +82,6 @@ def test_a_duplicate_waits_and_runs_after_a_rollback(old, new):
     assert duplicate.result() == "run"
 
 
-def test_marks_are_shared_with_the_older_routines(new):
-    new.transact("once", "bare", "", HOUR_MS)
-    assert pay(new, key=b"bare") == "bare"
-    new.begin()
-    new("once", "größe", "ab", HOUR_MS)
-    new("complete", "größe", b"first")
-    new("COMMIT")
-    assert pay(new, key="größe".encode(), request="ab") == done(b"first")
-    pay(new, key="東京".encode(), request="ab")
-    with refused("LK006"):
-        new.transact("once", "東京", "ab", HOUR_MS)
-    assert bytes(new("result", "東京")[0][1]) == b"paid"
-
-
 def test_two_keys_are_never_one(new, url):
     texts = ("a", "A", "a ", "a\0", "a\0b", "é", "e\u0301", "東京", "大阪", "??", "😀", "'", "\\")
     keys = [text.encode() for text in texts]
@@ -134,10 +120,7 @@ def test_a_mark_that_was_not_closed_never_reads_as_done(old, new):
         old("SET CONSTRAINTS ALL IMMEDIATE")  # it spends the check at the commit
     old("COMMIT")
     assert pay(new) == "unfinished"
-    with refused("LK007"):
-        new.transact("once", "job", "", HOUR_MS)
-    with refused("LK003"):
-        new.transact("complete", "job", b"paid")
+    assert (new("result", "job"), len(new("mark", "job"))) == ([], 1)
 
 
 def test_a_repeat_that_takes_done_for_run_cannot_commit(old, new):
@@ -239,3 +222,11 @@ if DIALECT == "postgresql":
         old("COMMIT")
         new("COMMIT")
         assert new.count("holdfast_done") == 3
+
+
+def test_a_mark_expires_after_its_close(new):
+    new.transact("once", "job", "aa", 1)
+    time.sleep(0.02)
+    assert new("result", "job") == []
+    new.transact("once", "job", "bb", HOUR_MS)
+    assert new("result", "job")[0][0] == "bb"

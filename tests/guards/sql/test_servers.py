@@ -14,7 +14,7 @@ from support import ROOT, eventually, refused, run, stamp
 def test_autocommit_is_refused(new: Session) -> None:
     with refused("LK004"):
         new("guard", stamp(1))
-    with refused("LK004"):
+    with refused("LK004|LK011"):
         new("once", "job", "", 1000)
     assert new.count("holdfast_guards") == new.count("holdfast_done") == 0
     new.guard(stamp(1))
@@ -22,10 +22,9 @@ def test_autocommit_is_refused(new: Session) -> None:
         new("guard", stamp(1))
 
 
-@pytest.mark.parametrize("call", [("guard", stamp(1)), ("guard", ""), ("once", "job", "", 10**9)])
+@pytest.mark.parametrize("call", [("guard", stamp(1)), ("guard", "")])
 def test_ignoring_a_refusal_does_not_help(old: Session, new: Session, call: tuple[str, ...]) -> None:
     new.guard(stamp(2))
-    new.transact("once", "job", "", 10**9)
     old.begin()
     with refused("holdfast LK"):
         old(*call)
@@ -96,16 +95,15 @@ def test_documented_rights_are_enough(new: Session, url: str) -> None:
     if DIALECT == "postgresql":
         new("GRANT SELECT, INSERT, UPDATE, DELETE ON holdfast_guards, holdfast_done TO worker")
     else:
-        for name in ("guard", "once", "complete", "join", "try_once", "prune"):
+        for name in ("guard", "open", "close", "join", "prune"):
             new(f"GRANT EXECUTE ON PROCEDURE holdfast_{name} TO worker")
         new("GRANT SELECT ON holdfast_done TO worker")
     worker = Session(url.replace("app@", "worker@"))
     worker.begin()
     worker("guard", stamp(2))
     worker("once", "job", "", 10**9)
-    worker("complete", "job", b"paid")
     worker("join", stamp(2), 1000)
-    worker("try_once", "expired", "", 1, 1000)
+    worker("once", "expired", "", 1)
     worker("COMMIT")
     time.sleep(0.02)
     worker("CALL holdfast_prune()")

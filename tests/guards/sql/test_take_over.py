@@ -38,7 +38,7 @@ def enter(session, *stamps, wait_ms=LONG_MS, level=""):
         session.begin(level)
         try:
             if DIALECT == "mysql":
-                session("begin_v2", nonce, ",".join(stamps), "-", "-", 1, wait_ms, True)
+                session("begin", nonce, ",".join(stamps), "-", "-", 1, wait_ms, True)
                 return " ".join(said)
             session("open", nonce, ",".join(stamps), "-", "-", 1, wait_ms)
             session("close", nonce, "-", "-")
@@ -78,7 +78,8 @@ def new_account(owner):
     if DIALECT == "postgresql":
         owner(f"GRANT SELECT, INSERT, UPDATE ON holdfast_guards, holdfast_done TO {name}")
     else:
-        for routine in "begin_v2", "join_v2", "await_outside", "end_silent", "earlier_holder", "silence":
+        owner(f"GRANT SELECT ON holdfast_guards TO {name}")
+        for routine in "begin", "join", "end_silent", "refuse", "silence":
             owner(f"GRANT EXECUTE ON PROCEDURE holdfast_{routine} TO {name}")
     return owner.url.replace("app@", f"{name}@")
 
@@ -194,14 +195,14 @@ def test_a_connection_that_has_moved_on_is_spared(url, old, new):
     blocker = Session(url)
     blocker.begin()
     if DIALECT == "mysql":
-        blocker("guard", stamp(2))  # it leaves the signature of `old` in the row
+        blocker("UPDATE holdfast_guards SET uses = uses + 1 WHERE stamp = ?", stamp(1))  # the signature of `old` stays
     else:
         blocker("SELECT FROM holdfast_guards FOR UPDATE")
     check_spared(old, new, stamp(3))
     blocker("COMMIT")
 
 
-@pytest.mark.parametrize("routine", [name for name in GUARDS if DIALECT == "postgresql" or name.endswith("_v2")])
+@pytest.mark.parametrize("routine", GUARDS)
 @pytest.mark.parametrize("name", "ac")
 def test_each_routine_lets_its_first_and_last_name_be_taken_over(old, new, routine, name):
     old.begin()
@@ -251,7 +252,7 @@ def test_another_tenant_is_spared(old, new, tmp_path):
 def test_the_setting_survives_a_dump_and_an_installation(new, tmp_path):
     old = new_database(tmp_path)
     apply_schema(old.url, dump(new))
-    old("DROP FUNCTION holdfast_once" if DIALECT == "postgresql" else "DO 0")  # so that the schema is not current
+    old("DROP FUNCTION holdfast_end_work" if DIALECT == "postgresql" else "DO 0")  # so that the schema is not current
     apply_schema(old.url)
     later = Session(old.url)
     hold(old, stamp(1))
@@ -363,7 +364,7 @@ def test_it_can_be_turned_on_while_a_name_is_blocked(url, old, new):
     waiter = Session(url)
     waiter.begin()
     with refused(TIMEOUT):
-        waiter("join_v2", stamp(2), 0, False)
+        waiter("join", stamp(2), 0)
     take_over(new, 1)
     enter(new, stamp(3))
     check_ended(old, new)
@@ -375,7 +376,7 @@ def test_a_long_wait_fixes_no_snapshot(old, new, seconds):
     take_over(new, seconds)
     hold(old, stamp(1))
     new.begin("REPEATABLE READ")
-    later = blocked(lambda: new("join_v2", stamp(2), LONG_MS, False))
+    later = blocked(lambda: new("join", stamp(2), LONG_MS))
     time.sleep(2.5)
     old("COMMIT")
     later.result(60)
@@ -383,25 +384,24 @@ def test_a_long_wait_fixes_no_snapshot(old, new, seconds):
 
 
 @only("mysql")
-@pytest.mark.parametrize("join", ["CALL holdfast_join(?, 0)", "CALL holdfast_join_v2(?, 0, FALSE)"])
-def test_a_signature_hides_no_old_snapshot(old, new, join):
+def test_a_signature_hides_no_old_snapshot(old, new):
     for fence in range(1, 33):  # the count of signatures comes full circle
-        old.transact("join_v2", stamp(fence), 0, False)
+        old.transact("join", stamp(fence), 0)
         if fence == 1:
             new.begin("REPEATABLE READ")
             new.balance()
     with refused("LK008|Record has changed"):
-        new(join, stamp(40))
+        new("join", stamp(40), 0)
 
 
 @only("mysql")
 def test_a_join_keeps_its_transaction_and_takes_over_outside(old, new):
     old.begin()
-    old("CALL holdfast_open_v2(?, ?, '-', '-', 1, 0)", "0" * 32, stamp(1))
+    old("CALL holdfast_open(?, ?, '-', '-', 1, 0)", "0" * 32, stamp(1))
     new.begin()
     new.deposit()
     with refused("needs CALL holdfast_end_silent"):
-        new("join_v2", stamp(2), PAST_SILENCE_MS, False)
+        new("join", stamp(2), PAST_SILENCE_MS)
     with refused("LK003.*outside a transaction"):
         new("end_silent", stamp(2))
     assert new.balance() == 10
@@ -417,5 +417,5 @@ def test_a_refused_caller_that_dies_blocks_nobody(old, new):
     new.guard(stamp(2))
     old.begin()
     with refused("LK001"):
-        old("begin_v2", "0" * 32, stamp(1), "-", "-", 1, 0, True)
+        old("begin", "0" * 32, stamp(1), "-", "-", 1, 0, True)
     enter(new, stamp(3), wait_ms=0)

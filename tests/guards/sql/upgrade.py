@@ -3,6 +3,7 @@
 
 import json
 import os
+import re
 import threading
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
@@ -13,57 +14,12 @@ from protection import DEPOSIT, IS_MYSQL, OWN_LOCK, doctor, guarded, protect
 from support import HOLDFAST, eventually, output, refused, run, stamp
 from test_bound_rules import DEPOSIT_OF_OWN, tenant
 from test_install import new_database, only
-from test_lock import deposit
-from test_scopes import Scope, done
+from test_lock import locked
 from test_take_over import enter, take_over
 
 RELEASED = os.environ["HF_RELEASED"]
 OLD_SCHEMA = output(RELEASED, "schema", "--guards", DIALECT)
-WAIT = [] if DIALECT == "sqlite" else [1000]
-
-
-def check_scopes(new: Session, fence: int) -> None:
-    """The new routines read the release's mark, and refuse a commit in a scope whichever schema was applied last."""
-    new.begin()
-    assert Scope(new, stamp(fence)).state == done()
-    if DIALECT == "postgresql":
-        Scope(new, key=b"other")
-        with refused("LK011"):
-            new("COMMIT")
-    new.rollback()
-
-
-def test_upgrade(empty_database: str) -> None:
-    apply_schema(empty_database, OLD_SCHEMA)
-    old, new = Session(empty_database), Session(empty_database)
-    old.begin()
-    old("guard", stamp(2))
-    old("once", "job", "", 10**9)
-    upgrade = ThreadPoolExecutor(1).submit(apply_schema, empty_database)
-    if DIALECT == "postgresql":  # the other databases may wait for the transaction
-        upgrade.result(60)
-    old("complete", "job", b"paid")
-    old("COMMIT")
-    upgrade.result(60)
-    for fence in 3, 5:
-        with refused("LK001"):
-            new.transact("join", stamp(1), *WAIT)
-        new.transact("join", stamp(fence), *WAIT)
-        new.transact("try_once", f"job{fence}", "", 10**9, *WAIT)
-        with refused("LK001"):
-            old.guard(stamp(2))
-        with refused("LK006"):
-            old.transact("once", f"job{fence}", "", 10**9)
-        old.guard(stamp(fence + 1))
-        assert bytes(new("result", "job")[0][1]) == b"paid"
-        if DIALECT != "sqlite":
-            check_scopes(new, fence + 1)
-        apply_schema(empty_database, OLD_SCHEMA)  # an old program starts
-    if DIALECT == "postgresql":
-        triggers = new("SELECT DISTINCT tgfoid::regproc::text FROM pg_trigger WHERE tgname = 'holdfast_at_commit'")
-        assert triggers == [("holdfast_check_commit",)]
-    apply_schema(empty_database)
-    new.guard(stamp(9))
+REPLACING = output(HOLDFAST, "schema", "--guards", *["--replace"] * IS_MYSQL, DIALECT)
 
 
 def test_no_deposit_is_lost_during_the_upgrade(tmp_path: Path) -> None:
@@ -92,7 +48,7 @@ def test_no_deposit_is_lost_during_the_upgrade(tmp_path: Path) -> None:
                 ways[way](own)
                 confirmed[way] += 1
             except Exception as error:
-                if "LK001" not in str(error):
+                if not re.search("LK001|PROCEDURE .* does not exist", str(error)):  # MySQL drops what it replaces
                     raise
 
     def await_deposits() -> None:
@@ -104,7 +60,7 @@ def test_no_deposit_is_lost_during_the_upgrade(tmp_path: Path) -> None:
         try:
             workers = {way: pool.submit(work, way) for way in ways if way != "new"}
             await_deposits()
-            apply_schema(session.url, output(HOLDFAST, "schema", "--guards", *["--replace"] * IS_MYSQL, DIALECT))
+            apply_schema(session.url, REPLACING)
             workers["new"] = pool.submit(work, "new")
             await_deposits()
             apply_schema(session.url, OLD_SCHEMA)  # an old program starts
@@ -117,13 +73,6 @@ def test_no_deposit_is_lost_during_the_upgrade(tmp_path: Path) -> None:
     assert DIALECT == "sqlite" or "fine schema: the schema is current" in doctor(session.url)
 
 
-def test_the_releases_doctor_accepts_a_new_schema(tmp_path: Path) -> None:
-    session = new_database(tmp_path)
-    apply_schema(session.url)
-    result = run(RELEASED, "doctor", "--guards", session.url)
-    assert result.returncode == 0, result.stdout
-
-
 def test_the_releases_rule_goes_on_working(tmp_path: Path) -> None:
     if DIALECT == "sqlite":
         return
@@ -134,7 +83,7 @@ def test_the_releases_rule_goes_on_working(tmp_path: Path) -> None:
         apply_schema(session.url, output(RELEASED, "schema", "--protect", "account", "--lock", OWN_LOCK, DIALECT))
     else:
         protect(session, lock=OWN_LOCK)
-    for text in "", OLD_SCHEMA:  # the upgrade, and then the start of an old program
+    for text in REPLACING, OLD_SCHEMA:  # the upgrade, and then the start of an old program
         apply_schema(session.url, text)
         with refused("needs the lock 'account:1'"):
             session(DEPOSIT)
@@ -142,11 +91,12 @@ def test_the_releases_rule_goes_on_working(tmp_path: Path) -> None:
             session(DEPOSIT)
             session("INSERT INTO account VALUES (2, 0)")
         assert "account: the rule is in force" in doctor(session.url)
-    deposit(session, "account:1")
+    with locked(session, "account:1"):
+        pass
     with refused("LK001"):
         session.guard(stamp(1))
     session.guard(stamp(2))
-    assert session.balance() == 30
+    assert session.balance() == 20
 
 
 @only("postgresql")
@@ -174,7 +124,7 @@ def test_take_over_in_the_releases_database(tmp_path: Path) -> None:
     old = new_database(tmp_path)
     apply_schema(old.url, OLD_SCHEMA)
     old.guard(stamp(2))
-    apply_schema(old.url)
+    apply_schema(old.url, REPLACING)
     take_over(old, 1)
     apply_schema(old.url, OLD_SCHEMA)  # an old program starts
     silent, later = Session(old.url), Session(old.url)

@@ -46,8 +46,9 @@ function(hf_database_tests db)
                     TIMEOUT 180 ENV HF_CASE=fences_rise)
   endif()
   if(TARGET test_faults-out-of-memory)
+    # libpq would load Kerberos's library, which leaks when one of its allocations fails.
     hf_test_command(NAME faults-${db}-out-of-memory COMMAND with_store ${db} $<TARGET_FILE:test_faults-out-of-memory> @URL@ 5
-                    ${guards} TIMEOUT 120 LONG)
+                    ${guards} TIMEOUT 120 LONG ENV PGGSSENCMODE=disable)
   endif()
 endfunction()
 

@@ -102,7 +102,6 @@ BEGIN
     SET stamps = CONCAT_WS(_binary',', stamps, @holdfast_passed, @holdfast_works), @holdfast_session_wait = @@innodb_lock_wait_timeout;
 
     -- All rows are locked before the first read, which may fix the snapshot.
-    --
     -- If the transaction that has inserted a name's row rolls back, InnoDB gives gap locks to all that wait with an INSERT,
     -- and they deadlock. So only the caller that has the name's turnstile, a named lock, waits in that way. The others wait
     -- with FOR UPDATE. Unlike a wait for the turnstile, that shows them to InnoDB's search for deadlocks.

@@ -370,7 +370,7 @@ static void a_narrow_acl_keeps_the_day_and_reads_the_floor(void **state)
 
 static bool note_advice(const hf_finding *finding, void *arg)
 {
-    *(int *)arg += strstr(finding->text, "take 0.3 MB") != NULL && strstr(finding->text, "fence-keep=10m") != NULL;
+    *(int *)arg += strstr(finding->text, "take 0.3 MB") != NULL && strstr(finding->text, "forget-fences") != NULL;
     return true;
 }
 

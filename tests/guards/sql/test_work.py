@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""holdfast_enter and holdfast_leave, which clients send around the work of a transaction lock on MySQL."""
+"""holdfast_begin_work and holdfast_end_work, which clients send around the work of a transaction lock on MySQL."""
 
 import uuid
 from contextlib import closing, nullcontext
@@ -8,6 +8,7 @@ import pytest
 from database import Session, apply_schema, blocked
 from support import refused, stamp
 from test_lock import NAME, deposit, digest, hold, lock
+from test_scopes import Scope
 from test_take_over import LONG_MS, TIMEOUT
 
 ROW = "UPDATE account SET balance = balance + 1 WHERE id = 1"
@@ -33,9 +34,9 @@ def tenant(url):
     return "tenant"
 
 
-def enter(session, *names, stamps="-", wait_ms=LONG_MS, tag=None):
+def enter(session, *names, stamps="-", wait_ms=LONG_MS, tag=None, permits=1):
     tag = tag or uuid.uuid4().hex
-    session("enter", tag, ",".join(sorted(map(digest, names))), stamps, wait_ms)
+    session("begin_work", tag, ",".join(sorted(map(digest, names))), stamps, wait_ms, permits)
     return tag
 
 
@@ -56,11 +57,11 @@ def lose_deadlock(victim, rival, step):
 
 def test_calls_overlap_and_end_in_any_order(caller):
     first, second, third = enter(caller, "a", "b"), enter(caller, "a"), enter(caller, "c", "b")
-    caller("leave", first, True)
+    caller("end_work", first, True)
     assert all(digest(name).encode() in permission(caller) for name in "abc")
-    caller("leave", second, True)
+    caller("end_work", second, True)
     assert digest("a").encode() not in permission(caller)
-    caller("leave", f"{third},{first},{enter(caller, 'd')}", True)
+    caller("end_work", f"{third},{first},{enter(caller, 'd')}", True)
     assert permission(caller) is None
 
 
@@ -75,11 +76,11 @@ def test_the_release_of_an_older_savepoint_keeps_the_proof(caller):
     caller("SAVEPOINT nested")
     tag = enter(caller, NAME)
     caller("RELEASE SAVEPOINT nested")
-    caller("leave", tag, True)
+    caller("end_work", tag, True)
 
 
 @pytest.mark.parametrize("was_last_holder", [False, True])
-@pytest.mark.parametrize("then", ["nothing", "write", "leave a nested call", "lock again"])
+@pytest.mark.parametrize("then", ["nothing", "change no row", "write", "leave a nested call", "lock again"])
 def test_a_caught_deadlock_is_noticed(caller, new, was_last_holder, then):
     if was_last_holder:
         enter(caller, NAME, tag="-")
@@ -89,18 +90,20 @@ def test_a_caught_deadlock_is_noticed(caller, new, was_last_holder, then):
     lose_deadlock(caller, new, lambda: caller(ROW))
     if then == "write":
         caller(ROW)
+    elif then == "change no row":
+        caller("DELETE FROM account WHERE id = 7")
     elif then == "leave a nested call":
-        caller("leave", nested, False)
+        caller("end_work", nested, False)
     elif then == "lock again":
         caller.begin()
-        caller("leave", enter(caller, NAME), True)
-    with refused("LK010.*" + ("committed by themselves" if caller.has_autocommit else "rolled back")):
-        caller("leave", f"{tag},{nested}", True)
+        caller("end_work", enter(caller, NAME), True)
+    with refused("LK010.*" + ("may have committed" if caller.has_autocommit else "rolled back")):
+        caller("end_work", f"{tag},{nested}", True)
     caller("COMMIT")
     assert (new.balance(), permission(caller)) == (then == "write" and caller.has_autocommit, None)
 
 
-def test_after_the_locks_own_deadlock_nothing_commits_and_other_calls_retry(caller, new):
+def test_after_the_locks_own_deadlock_nothing_commits(caller, new):
     tag = enter(caller, NAME)
     lose_deadlock(caller, new, lambda: enter(caller, "7"))
     if caller.has_autocommit:
@@ -108,8 +111,8 @@ def test_after_the_locks_own_deadlock_nothing_commits_and_other_calls_retry(call
             caller(ROW)
     else:
         caller(ROW)
-    with refused("LK008"):
-        caller("leave", tag, True)
+    with refused("LK010"):
+        caller("end_work", tag, True)
     caller("COMMIT")
     assert (new.balance(), permission(caller)) == (0, None)
 
@@ -125,28 +128,47 @@ def test_an_old_snapshot_leaves_the_transaction_open_or_read_only(caller, new):
     caller("RELEASE SAVEPOINT probe")
 
 
-@pytest.mark.parametrize("then", ["SELECT 1", None])
-def test_work_may_commit_and_no_transaction_stays_open(caller, then):
-    outer, inner = enter(caller, "a"), enter(caller, NAME)
-    caller("COMMIT")
-    if then:
-        caller(then)
-    caller("leave", inner, True)
-    caller("leave", outer, True)
-    caller("SET TRANSACTION READ WRITE")
-    assert permission(caller) is None
-
-
 @pytest.mark.parametrize("end", ["ROLLBACK", "COMMIT"])
-def test_the_works_own_end_is_told_from_a_deadlock_beside_a_rival(caller, new, end):
+@pytest.mark.parametrize("proves", [1, 2])
+def test_work_that_ends_its_transaction_has_no_proof(caller, end, proves):
     outer, inner = enter(caller, "a"), enter(caller, NAME)
     caller(end)
-    deposit(new, NAME)
     for tag in inner, outer:
-        with refused("LK016"):
-            caller("leave", tag, True)
-    caller("SET TRANSACTION READ WRITE")
+        with refused("LK010"):
+            caller("end_work", tag, proves)
+        caller("ROLLBACK")
     assert permission(caller) is None
+
+
+@pytest.mark.parametrize("end", ["ROLLBACK", "COMMIT", None])
+def test_the_server_can_close_a_connection_that_would_keep_its_permission(caller, end):
+    tag = enter(caller, NAME, permits=2)
+    if not end:
+        caller("end_work", tag, 2)
+    caller(end or "COMMIT")
+    with refused("2006|2013") if end else nullcontext():
+        assert permission(caller) is None
+
+
+@pytest.mark.parametrize("loses", [False, True])
+def test_it_works_after_a_read_of_an_aria_table(caller, old, new, loses):
+    new("CREATE TABLE IF NOT EXISTS rate (percent int) /*M! ENGINE = Aria */")
+    hold(old, NAME)
+    first = blocked(lambda: deposit(new, NAME))
+    caller("SELECT * FROM rate")
+    second = blocked(lambda: enter(caller, NAME))
+    old("COMMIT")
+    tag = second.result(60)
+    scope = Scope(caller)
+    if loses:
+        caller("ROLLBACK")
+        caller.begin()
+    for step in scope.close, lambda: caller("end_work", tag, 2):
+        with refused("LK010") if loses else nullcontext():
+            step()
+    caller("COMMIT")
+    first.result(60)
+    assert new.count("holdfast_done") == (not loses)
 
 
 @pytest.mark.parametrize("end", ["COMMIT", "ROLLBACK", "DROP TABLE IF EXISTS nothing", None])
@@ -157,7 +179,7 @@ def test_the_strict_proof_refuses_each_end_inside_the_work(caller, end):
         caller.begin()
     tags = f"{outer},{enter(caller, 'other')}"
     with refused("LK010") if end else nullcontext():
-        caller("leave", tags, 2)
+        caller("end_work", tags, 2)
     assert permission(caller) is None
 
 
@@ -168,41 +190,44 @@ def test_a_late_call_spares_the_transaction_of_the_connections_next_user(new):
     new.begin()
     new(ROW)
     with refused("LK010"):
-        new("leave", tag, True)
+        new("end_work", tag, True)
     new("COMMIT")
     assert new.balance() == 1
 
 
 def test_it_removes_what_a_rolled_back_call_has_left(caller):
-    enter(caller, "a")
-    enter(caller, NAME)
+    enter(caller, "a", permits=0)
+    enter(caller, NAME, permits=0)
+    assert permission(caller) is None
     caller("ROLLBACK")
     caller.begin()
-    caller("leave", enter(caller, NAME), True)
-    assert permission(caller) is None
+    caller("end_work", enter(caller, NAME), 2)
+    assert caller("SELECT @holdfast_works") == [(None,)]
 
 
 def test_a_call_in_another_database_keeps_the_permission_and_the_proof(caller, new, tenant):
     outer = enter(caller, NAME)
     caller(f"USE {tenant}")
-    caller("leave", enter(caller, "other"), True)
+    caller("end_work", enter(caller, "other"), True)
     assert digest(NAME).encode() in permission(caller)
     caller("USE bank")
     lose_deadlock(caller, new, lambda: caller(ROW))
     with refused("LK010"):
-        caller("leave", outer, True)
+        caller("end_work", outer, True)
 
 
-def test_a_call_may_leave_in_another_database(caller, tenant):
-    tag = enter(caller, NAME)
+def test_in_another_database_only_the_savepoint_is_a_proof(caller, tenant):
+    tag, inner = enter(caller, NAME), enter(caller, "other")
     caller(f"USE {tenant}")
-    caller("leave", tag, True)
+    caller("end_work", tag, 2)
+    with refused("LK010"):
+        caller("end_work", inner, 2)
     assert permission(caller) is None
 
 
 def test_the_stamp_of_its_own_guard_stays_valid(caller):
     caller("join", stamp(1), 0)
-    caller("leave", enter(caller, NAME, stamps=stamp(1)), True)
+    caller("end_work", enter(caller, NAME, stamps=stamp(1)), True)
     caller("COMMIT")
     caller.guard(stamp(1))
 
@@ -215,5 +240,5 @@ def test_leaving_repairs_the_session_after_a_cancelled_wait(caller, new):
     new(f"KILL QUERY {caller.connection.thread_id()}")
     with refused("interrupted"):
         waiter.result(60)
-    caller("leave", tag, False)
+    caller("end_work", tag, False)
     assert caller(state) == before
