@@ -44,7 +44,8 @@ export async function installGuards(database: object, options?: InstallOptions, 
   try {
     for (const statement of SCHEMA[session.dialect]) {
       const name = /IF NOT EXISTS (holdfast_\w+)/.exec(statement)?.[1];
-      if (name && existing.includes(`(${name})`)) await onOneConnection(session, database, (one) => replace(one, name, statement));
+      if (name && existing.includes(`(${name})`))
+        await onOneConnection(session, database, (one) => replace(one, name, statement));
       else if (!name || !existing.includes(`<${name}>`)) await run(session, statement);
     }
   } catch (error) {

@@ -48,8 +48,8 @@ import { Turn } from './turn';
  * @throws HoldfastError `HF_BUSY` if the wait ends first, after which the transaction can go on. `HF_RETRY` for a
  *   deadlock, or a snapshot that has missed a holder: roll back and start over, as `transaction()` does with `retries`.
  *   `HF_ETRANSACTION` if no transaction is open, if it has failed, ended or lost the lock during the work, or if the
- *   schema is not installed or not current. `HF_EUNREACHABLE` if the server has not confirmed the lock within 10 s after
- *   the work
+ *   schema is not installed or not current. `HF_EUNREACHABLE` if the server has not confirmed the lock within 10 s
+ *   after the work
  */
 export function lockIn<T>(
   transaction: object,

@@ -78,7 +78,7 @@ class Request {
   }
 }
 
-/** Queues for a connection like any other caller. It gives nothing if the pool is full, and the look then comes later. */
+/** Queues for a connection like any other caller. With a full pool it gives nothing, and the look comes later. */
 export async function lookThrough(pool: object, transact: Transact, terms: Terms): Promise<Finding | undefined> {
   const queue = queues.get(pool) ?? new Map<string, Request>();
   queues.set(pool, queue);
@@ -93,8 +93,8 @@ export async function lookThrough(pool: object, transact: Transact, terms: Terms
 }
 
 /**
- * A full pool may time each request out, as Prisma's does after 2 s. So a `transaction()` that has just got a connection
- * serves the overdue requests. That precedes its work, so the error makes it begin again.
+ * A full pool may time each request out, as Prisma's does after 2 s. So a `transaction()` that has just got a
+ * connection serves the overdue requests. That precedes its work, so the error makes it begin again.
  */
 export async function serveOverdue(pool: object, transaction: Session): Promise<void> {
   const isOverdue = ({ finding, age }: Request): boolean => !finding && age > POOL_PATIENCE && age < REQUEST_LIFE;

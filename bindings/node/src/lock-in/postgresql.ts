@@ -15,7 +15,9 @@ const SETTING = "'holdfast.lock_answer'";
 export async function lockOnPostgresql(session: Session, { digests, literal, wait, hasWork }: Terms): Promise<Held> {
   const tag = newNonce();
   const needsProof = hasWork && !enclosingOf(session); // transaction() has its own
-  const call = needsProof ? `holdfast_begin_work('${tag}', '${digests}', ${wait})` : `holdfast_lock(${literal}, ${wait})`;
+  const call = needsProof
+    ? `holdfast_begin_work('${tag}', '${digests}', ${wait})`
+    : `holdfast_lock(${literal}, ${wait})`;
   await lock(session, call, tag);
   return {
     async end() {

@@ -60,8 +60,8 @@ export class Turn {
   }
 
   /**
-   * The caller will roll back, so on MySQL the siblings get the time to end their permissions first. `transaction()` sees
-   * to that itself.
+   * The caller will roll back, so on MySQL the siblings get the time to end their permissions first. `transaction()`
+   * sees to that itself.
    */
   async fail(error: unknown): Promise<never> {
     this.leave();

@@ -21,7 +21,7 @@ export function close({ identity }: Session): void {
   if (hasMethod(identity, 'destroy')) (identity as { destroy(): unknown }).destroy();
 }
 
-/** Awaits a statement that waits for no lock. Without an answer, the session's state is unknown, so MySQL's is closed. */
+/** Awaits a statement that waits for no lock. Without an answer it closes MySQL's session, whose state is unknown. */
 export async function inTime<T>(session: Session, answer: Promise<T>): Promise<T> {
   const answered = await within(ANSWER_PATIENCE, Promise.all([answer]));
   if (answered) return answered[0];

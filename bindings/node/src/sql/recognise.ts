@@ -12,8 +12,8 @@ const adapted = new WeakMap<object, Session>();
 /**
  * Makes the transaction of any other library usable wherever Holdfast takes one. For `installGuards()` and
  * `pruneGuards()`, adapt one of the library's connections in the same way, outside a transaction. On MySQL, an adapted
- * transaction takes up to three more round trips, because an unknown library might drop an error, and Holdfast therefore
- * reads each routine's answer.
+ * transaction takes up to three more round trips, because an unknown library might drop an error, and Holdfast
+ * therefore reads each routine's answer.
  *
  * ```js
  * const begin = (fn) => db.tx((t) => fn(adapt(t, 'postgresql', (sql) => t.any(sql))));

@@ -39,7 +39,7 @@ const suspended = new WeakSet<object>();
 
 const lastSteps = new WeakMap<object, Map<string, () => Promise<unknown>>>();
 
-/** Runs one step for each key after the transaction, on its connection. It needs a `DriverTransaction`. None may fail. */
+/** Runs one step for each key after the transaction, on its connection. It needs a `DriverTransaction`. None fails. */
 export function beforeRelease({ identity }: Session, key: string, step: () => Promise<unknown>): void {
   lastSteps.set(identity, (lastSteps.get(identity) ?? new Map()).set(key, step));
 }

@@ -50,7 +50,7 @@ export class Overlap {
     }
   }
 
-  /** Only the conflict of a work's own statement counts, because holdfast_begin_work refuses writes after its conflict. */
+  /** Only the conflict of a work's own statement counts, because the server refuses writes after that of a lock. */
   noteFailure(error: unknown): void {
     const conflict = translateConflict(error);
     if (conflict === error) return;

@@ -352,7 +352,8 @@ withLibrariesAt(process.env.HF_QUICK ? [] : mysqlBanks, (library, target) => {
       const begin = <T,>(fn: (tx: object) => Promise<T>) => prisma.$transaction(fn, { timeout: 1000 });
       let working = 0;
       // The work goes on until the pool's next users, who have queued meanwhile, are done.
-      const others = until(() => working === POOL_SIZE).then(() => Promise.all(times(12, () => library.transact(refuses))));
+      const crowd = () => Promise.all(times(12, () => library.transact(refuses)));
+      const others = until(() => working === POOL_SIZE).then(crowd);
       const lock = (tx: object, i: number) => lockIn(tx, i === 0 ? id : newName(), () => (working++, others));
       const call = (i: number) =>
         form === 'lockIn' ? begin((tx) => lock(tx, i)) : transaction(begin, (tx) => lock(tx, i), { key: newName() });
