@@ -10,6 +10,9 @@ BEGIN
 
     SET is_same = LEFT(@holdfast_passed, 32) = nonce AND LENGTH(@holdfast_scopes) = 0;
     SET @holdfast_passed = NULL, @holdfast_works = NULL, @holdfast_answer = NULL;
+    IF @holdfast_completion IS NOT NULL THEN
+        SET completion_type = @holdfast_completion, @holdfast_completion = NULL;
+    END IF;
     RELEASE SAVEPOINT holdfast_begun;
     IF is_same IS NOT TRUE THEN
         CALL holdfast_refuse('LK010', 'not the transaction that was opened: the work has committed it, rolled it back or shared its connection');
@@ -43,6 +46,7 @@ END
 ----
 -- A cheaper holdfast_open, for a transaction that the caller has just begun, and rolls back after a refusal. If it
 -- `raises`, each answer but 'run' comes with the error LK006, so that only a repeated call needs to read the answer.
+-- Adding 2 to `raises` makes the server close the connection at a COMMIT or ROLLBACK before holdfast_end, as with holdfast_begin_work.
 --
 -- The triggers of protected tables look for a lock in @holdfast_passed, which has the nonce and the stamps. No rollback
 -- resets a variable, so a caller that does not reach holdfast_end must set it to NULL.
@@ -110,7 +114,10 @@ BEGIN
     IF state = 'run' THEN
         SAVEPOINT holdfast_begun;
         SET @holdfast_passed = CONCAT(nonce, stamps), @holdfast_mark = job, @holdfast_scopes = LEFT(X'00', 0);
-    ELSEIF raises THEN
+        IF raises & 2 AND @holdfast_completion IS NULL THEN
+            SET @holdfast_completion = @@completion_type, completion_type = 2;
+        END IF;
+    ELSEIF raises & 1 THEN
         CALL holdfast_refuse('LK006', 'this key has a mark: read @holdfast_answer');
     END IF;
 END
