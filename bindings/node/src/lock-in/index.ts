@@ -30,10 +30,13 @@ import { Turn } from './turn';
  * from before the call, or leave one of its own open.
  *
  * Calls in one transaction may overlap, as in `Promise.all()`. Let all of them end before you roll back. On MySQL, a
- * call that fails waits up to 2 s for the work of the others. If a library still rolls back during the work, the server
- * closes the connection, so that no permission to write goes back to the pool. A deadlock in the work of one call lets
- * the statements of the others commit by themselves, except in a `transaction()` with a driver's pool or connection.
- * Those calls then fail with `HF_ETRANSACTION`, so check the data before you start over.
+ * call that fails waits up to 2 s for the work of the others. A deadlock in the work of one call lets the statements of
+ * the others commit by themselves, except in a `transaction()` with a driver's pool or connection. Those calls then
+ * fail with `HF_ETRANSACTION`, so check the data before you start over.
+ *
+ * If Prisma, Kysely or an adapted library ends its transaction during the work, as at a timeout, MySQL closes the
+ * connection, so that no permission to write goes back to the pool. A request that gets this connection from the pool
+ * at that very moment fails before it has run anything. So set Prisma's `timeout` above the wait plus the work.
  *
  * If MySQL has rolled the transaction back, the call begins a read-only one in its place, as `onceIn()` does.
  *
@@ -80,7 +83,7 @@ export async function lockIn(transaction: object, names: unknown, third?: unknow
 async function lockAround(session: Session, terms: Terms, work: () => Promise<unknown>): Promise<unknown> {
   const turn = new Turn(session);
   try {
-    const held = await counted(terms, () => turn.take(() => lock(session, terms, turn.hasSibling)));
+    const held = await counted(terms, () => turn.take(() => lock(session, terms)));
     const result = await turn.work(work).catch(async (error) => {
       await held.giveUp();
       throw error;
@@ -107,12 +110,11 @@ async function counted({ meter, names }: Terms, lock: () => Promise<Held>): Prom
   }
 }
 
-async function lock(session: Session, terms: Terms, hasSibling: boolean): Promise<Held> {
+async function lock(session: Session, terms: Terms): Promise<Held> {
   const stopWatching = watchTakeOvers(session, terms);
   try {
     if (hasLibraryEnded(session)) throw noTransaction();
-    if (session.dialect === 'postgresql') return await lockOnPostgresql(session, terms);
-    return await lockOnMysql(session, terms, hasSibling);
+    return await (session.dialect === 'mysql' ? lockOnMysql(session, terms) : lockOnPostgresql(session, terms));
   } catch (error) {
     if (!(error instanceof HoldfastError)) throw error;
     throw new HoldfastError(error.code, `cannot lock ${listNames(terms.names)}: ${error.message}`, {

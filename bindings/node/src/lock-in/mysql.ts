@@ -4,7 +4,7 @@ import { hasCode } from '../error';
 import { connectionOf } from '../sql/connection';
 import { seal } from '../sql/part';
 import { codeOf } from '../sql/refusals';
-import { hasMethod, type Session } from '../sql/session';
+import type { Session } from '../sql/session';
 import { mayAutocommit, newNonce, run } from '../sql/statements';
 import { suspendAutocommit } from '../transaction/driver';
 import { enclosingOf } from '../transaction/enclosing';
@@ -28,15 +28,15 @@ export function noteGuard({ dialect, role, identity }: Session, stamps: string[]
   guardedStamps.set(identity, byDigest);
 }
 
-export async function lockOnMysql(session: Session, terms: Terms, hasSibling: boolean): Promise<Held> {
+export async function lockOnMysql(session: Session, terms: Terms): Promise<Held> {
   const outer = enclosingOf(session);
   if (outer?.transactor.isOwn && outer.overlap.hasSibling) await suspendAutocommit(session);
-  return withTakeOver(session, terms, () => lock(session, terms, hasSibling));
+  return withTakeOver(session, terms, () => lock(session, terms));
 }
 
-async function lock(session: Session, terms: Terms, hasSibling: boolean): Promise<Held> {
+async function lock(session: Session, terms: Terms): Promise<Held> {
   try {
-    if (terms.hasWork || session.flush || lastsUntilEnd(session)) return await permit(session, terms, hasSibling);
+    if (terms.hasWork || session.flush || lastsUntilEnd(session)) return await permit(session, terms);
     await beginWork(session, terms, '-', PERMITS.nothing);
     return WITHOUT_PERMISSION;
   } catch (error) {
@@ -46,10 +46,12 @@ async function lock(session: Session, terms: Terms, hasSibling: boolean): Promis
   }
 }
 
-async function permit(session: Session, terms: Terms, hasSibling: boolean): Promise<Held> {
+async function permit(session: Session, terms: Terms): Promise<Held> {
   const tag = newNonce();
-  const permission = new Permission(session, await connectionOf(session), tag, terms.hasWork);
-  const permits = mayReturnToPool(session, hasSibling) ? PERMITS.writesAndClosesAtRollback : PERMITS.writes;
+  const connection = await connectionOf(session);
+  const permission = new Permission(session, connection, tag, terms.hasWork);
+  // A library may roll back during the work. Only the server can then keep a hidden connection out of the pool.
+  const permits = connection || enclosingOf(session) ? PERMITS.writes : PERMITS.writesAndClosesAtRollback;
   try {
     await beginWork(session, terms, tag, permits);
     return permission;
@@ -57,15 +59,6 @@ async function permit(session: Session, terms: Terms, hasSibling: boolean): Prom
     const failure = await permission.giveUp();
     throw failure && hasCode(error, 'HF_BUSY') ? failure : error; // HF_BUSY says that the transaction can go on
   }
-}
-
-/**
- * Whether the connection may go back to its pool during the work. A library rolls back at a timeout, or as soon as any
- * task of its transaction fails, and tells nobody first. `transaction()` ends all permissions before its rollback.
- */
-function mayReturnToPool(session: Session, hasSibling: boolean): boolean {
-  if (enclosingOf(session)) return false;
-  return session.kind !== 'driver' || (hasSibling && hasMethod(session.identity, 'release'));
 }
 
 function beginWork(session: Session, { digests, wait }: Terms, tag: string, permits: number): Promise<unknown> {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 /** Ends the permission of one `lockIn()` to write protected rows on MySQL, which no commit or rollback would end. */
 import { hasCode, HoldfastError } from '../error';
+import { beforeEnd } from '../sql/before-end';
 import { close, inTime } from '../sql/connection';
 import { seal } from '../sql/part';
 import { codeOf, isOutOfReach, messageOf } from '../sql/refusals';
@@ -26,13 +27,22 @@ export function watchPermissions(session: Session): () => Promise<void> {
 }
 
 export class Permission implements Held {
+  readonly #stopWatching?: () => void;
+  #hasTransactionEnded = false;
+
   constructor(
     private readonly session: Session,
     /** The driver's connection, which still takes statements after the library has ended its transaction. */
     private readonly connection: Session | undefined,
     private readonly tag: string,
     private readonly hasWork: boolean,
-  ) {}
+  ) {
+    if (!connection || enclosingOf(session)) return;
+    this.#stopWatching = beforeEnd(connection, () => {
+      this.#hasTransactionEnded = true;
+      this.#endBehindLibrary();
+    });
+  }
 
   async end(): Promise<void> {
     if (!this.hasWork && lastsUntilEnd(this.session)) return void enclosingOf(this.session)?.permissions.push(this);
@@ -45,18 +55,25 @@ export class Permission implements Held {
   }
 
   async #endWork(proves: number): Promise<void> {
+    try {
+      if (this.#hasTransactionEnded) throw endedByWork();
+      await this.#sendEnd(proves);
+    } finally {
+      this.#stopWatching?.();
+    }
+  }
+
+  async #sendEnd(proves: number): Promise<void> {
     if (hasLibraryEnded(this.session)) {
       this.#endBehindLibrary();
       throw endedByWork();
     }
-    const wasIdle = this.connection?.isIdle?.();
     try {
       await inTime(this.session, run(this.session, this.#statement(proves)));
     } catch (cause) {
       if (codeOf(cause) === 'LK010' || hasCode(cause, 'HF_EUNREACHABLE')) throw cause;
       await this.#endAfter(cause);
-      if (isOutOfReach(cause)) throw withoutRoutine(cause);
-      throw wasIdle ? endedByWork({ cause }) : cause;
+      throw isOutOfReach(cause) ? withoutRoutine(cause) : cause;
     }
   }
 

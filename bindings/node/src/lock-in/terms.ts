@@ -83,12 +83,11 @@ function isMysqlPool(pool: unknown): boolean {
   return session?.kind === 'driver' && session.role === 'pool' && session.dialect === 'mysql';
 }
 
-export function endedByWork(options?: { cause: unknown }): HoldfastError {
+export function endedByWork(): HoldfastError {
   return new HoldfastError(
     'HF_ETRANSACTION',
     'the transaction has ended during the work of lockIn(), so its writes may have committed or be lost; commit or ' +
       'roll back only after lockIn() has returned',
-    options,
   );
 }
 

@@ -37,10 +37,6 @@ export class Turn {
     this.#queue.running.add(this);
   }
 
-  get hasSibling(): boolean {
-    return this.#siblings().length > 0;
-  }
-
   take<T>(lock: () => Promise<T>): Promise<T> {
     const locking = Promise.resolve(this.#queue.last).then(lock);
     this.#queue.last = locking.catch((error) => {
@@ -66,17 +62,14 @@ export class Turn {
   async fail(error: unknown): Promise<never> {
     this.leave();
     if (this.session.dialect !== 'mysql') throw error;
-    const awaitsSiblings = this.hasSibling && !enclosingOf(this.session);
-    if (awaitsSiblings || codeOf(error) === READ_ONLY) await this.#queue.last;
+    const awaitsSiblings = this.#siblings().length > 0 && !enclosingOf(this.session);
+    const [isRefusedWrite, isLoss] = [codeOf(error) === READ_ONLY, hasCode(error, 'HF_ETRANSACTION')];
+    if (awaitsSiblings || isRefusedWrite || isLoss) await this.#queue.last;
     if (awaitsSiblings) await within(SIBLING_PATIENCE, Promise.all(this.#siblings().map((turn) => turn.#ending)));
-    throw this.#stemsFromConflict(error) ? this.#queue.conflict : error;
-  }
-
-  /** A read-only transaction follows a lock's deadlock, so no write of this call has committed. */
-  #stemsFromConflict(error: unknown): boolean {
+    // A read-only transaction follows a lock's deadlock, so no write of this call has committed.
     const { conflict } = this.#queue;
-    if (conflict === this.#earlierConflict) return false;
-    return codeOf(error) === READ_ONLY || (codeOf(error) === 'LK010' && codeOf(conflict) === DEADLOCK);
+    const isShared = isRefusedWrite || (isLoss && codeOf(conflict) === DEADLOCK);
+    throw isShared && conflict !== this.#earlierConflict ? conflict : error;
   }
 
   #siblings(): Turn[] {

@@ -3,6 +3,7 @@
  * The scope of a whole transaction on MySQL. From holdfast_begin to holdfast_end, the connection may write to protected
  * tables.
  */
+import { beforeEnd } from '../sql/before-end';
 import { connectionOf } from '../sql/connection';
 import { codeOf } from '../sql/refusals';
 import { Scope, type Answer, type Terms } from '../sql/scope';
@@ -16,8 +17,7 @@ const [RAISES, CLOSES_AT_ROLLBACK] = [1, 2];
 
 export class MysqlScope extends Scope implements OuterScope {
   readonly #needsWitness: boolean;
-  /** The driver's connection, which still takes statements after the library has ended its transaction. */
-  #connection?: Session;
+  #stopWatching?: () => void;
 
   constructor(session: Session, terms: Terms, { isOwn }: Transactor) {
     super(session, terms);
@@ -28,10 +28,14 @@ export class MysqlScope extends Scope implements OuterScope {
   async abandon(hasWorkToUndo: boolean): Promise<void> {
     // Without the chain, a statement that the work still sends would commit by itself.
     if (hasWorkToUndo && !hasLibraryEnded(this.session)) await tryToRun(this.session, 'ROLLBACK AND CHAIN NO RELEASE');
-    await this.#endPermission();
+    if (!(await tryToRun(this.session, this.#endingPermission))) return;
+    this.#stopWatching?.();
+    // With no permission left, this keeps the library's rollback from closing the connection.
+    if (this.session.timesOut) await tryToRun(this.session, "CALL holdfast_end_work('-', 0)");
   }
 
   leave(reported: Ending): Ending | undefined {
+    this.#stopWatching?.();
     return this.#needsWitness ? undefined : reported;
   }
 
@@ -46,11 +50,19 @@ export class MysqlScope extends Scope implements OuterScope {
     }
   }
 
+  /** Only the answer `run` comes with a permission. */
+  override async open(): Promise<Buffer | undefined> {
+    const stored = await super.open();
+    if (stored) this.#stopWatching?.();
+    return stored;
+  }
+
   /** A driver learns of a done key by an error, which saves a round trip. A library would log that error. */
   protected override async sendOpen(literals: string): Promise<Answer> {
     const raises = this.session.kind === 'driver';
     const flags = (raises ? RAISES : 0) | (this.session.timesOut ? CLOSES_AT_ROLLBACK : 0);
-    this.#connection = await connectionOf(this.session);
+    const connection = this.#needsWitness ? await connectionOf(this.session) : undefined;
+    this.#stopWatching = connection && beforeEnd(connection, () => void tryToRun(connection, this.#endingPermission));
     try {
       return await this.call(`holdfast_begin(${literals}, ${flags})`, raises || !this.terms.mark ? 'run' : undefined);
     } catch (error) {
@@ -59,17 +71,14 @@ export class MysqlScope extends Scope implements OuterScope {
     }
   }
 
-  protected override sendClose(result: string): Promise<Answer> {
-    return this.call(`holdfast_end('${this.nonce}', '${result}', ${this.#needsWitness})`, 'closed');
+  protected override async sendClose(result: string): Promise<Answer> {
+    const answer = await this.call(`holdfast_end('${this.nonce}', '${result}', ${this.#needsWitness})`, 'closed');
+    this.#stopWatching?.();
+    return answer;
   }
 
   /** The connection may already serve another call, whose permission must stay. */
-  async #endPermission(): Promise<void> {
-    const sql = `SELECT IF(LEFT(@holdfast_passed, 32) = '${this.nonce}', NULL, @holdfast_passed) INTO @holdfast_passed`;
-    const isSent = await tryToRun(this.session, sql);
-    // The statement may queue behind a slow one of that other call, so it is not awaited.
-    if (!isSent && this.#connection) void tryToRun(this.#connection, sql);
-    // With no permission left, this keeps the library's rollback from closing the connection.
-    if (isSent && this.session.timesOut) await tryToRun(this.session, "CALL holdfast_end_work('-', 0)");
+  get #endingPermission(): string {
+    return `SELECT IF(LEFT(@holdfast_passed, 32) = '${this.nonce}', NULL, @holdfast_passed) INTO @holdfast_passed`;
   }
 }

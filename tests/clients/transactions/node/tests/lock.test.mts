@@ -139,7 +139,7 @@ withLibrariesAt(banks, (library, target) => {
   });
 }, ...chosen);
 
-withLibrariesAt(mysqlBanks, (library, target) => {
+withLibrariesAt(mysqlBanks, (library, target, name) => {
   test('a call that fails lets its sibling end before the rollback', async () => {
     const { id, deposit, expect } = accountIn(library, target);
     let hasWritten = false;
@@ -157,10 +157,10 @@ withLibrariesAt(mysqlBanks, (library, target) => {
     let call: Promise<unknown> | undefined;
     await assert.rejects(library.transact((tx) => {
       call = assert.rejects(lockIn(tx, id, () => ((isWorking = true), until(() => isOver).then(() => deposit(tx)))));
-      const fail = () => until(() => isWorking).then(() => Promise.reject(new RangeError()));
-      return lockIn(tx, newName(), fail);
+      return until(() => isWorking).then(() => Promise.reject(new RangeError()));
     }), RangeError);
-    await sleep(100); // the pool learns of the closed connection
+    // The server closes a hidden connection, and a pool of mysql2 needs a moment to see that.
+    if (['kysely', 'send'].includes(name)) await sleep(200);
     await expect(0).finally(() => (isOver = true));
     await call;
     await expect(0);
@@ -172,11 +172,13 @@ withLibrariesAt(mysqlBanks, (library, target) => {
     // The server rolls back the transaction that has written less.
     const names = JSON.stringify([other.id, ...times(50, newName)]);
     for (const sql of ['BEGIN', `CALL holdfast_lock('${names}', 0)`]) await rival.query(sql);
-    const codes = await library.transact(async (tx) => {
+    let codes: unknown;
+    await assert.rejects(library.transact(async (tx) => {
       const codeOf = (call: Promise<unknown>) => call.then(() => 'success', (error) => error.code);
       const first = lockIn(tx, own.id, () => rival.query(`CALL holdfast_lock('${own.id}', 60000)`));
-      return Promise.all([codeOf(first), codeOf(lockIn(tx, other.id, never, PATIENT))]);
-    });
+      codes = await Promise.all([codeOf(first), codeOf(lockIn(tx, other.id, never, PATIENT))]);
+      throw new RangeError();
+    }), RangeError);
     assert.deepEqual(codes, ['HF_RETRY', 'HF_RETRY']);
     await rival.query('ROLLBACK');
     await own.expect(0);
@@ -347,17 +349,12 @@ withLibrariesAt(process.env.HF_QUICK ? [] : mysqlBanks, (library, target) => {
   const prisma = library.database as PrismaClient;
 
   for (const form of ['lockIn', 'transaction()']) {
-    test(`Prisma's timeout in the work of ${form} leaves no permission, and fails nobody else`, async () => {
-      const { id, refuses, expect } = accountIn(library, target);
+    test(`Prisma's timeout in the work of ${form} leaves no permission`, async () => {
+      const { id, expect } = accountIn(library, target);
       const begin = <T,>(fn: (tx: object) => Promise<T>) => prisma.$transaction(fn, { timeout: 1000 });
-      let working = 0;
-      // The work goes on until the pool's next users, who have queued meanwhile, are done.
-      const crowd = () => Promise.all(times(12, () => library.transact(refuses)));
-      const others = until(() => working === POOL_SIZE).then(crowd);
-      const lock = (tx: object, i: number) => lockIn(tx, i === 0 ? id : newName(), () => (working++, others));
-      const call = (i: number) =>
-        form === 'lockIn' ? begin((tx) => lock(tx, i)) : transaction(begin, (tx) => lock(tx, i), { key: newName() });
-      await Promise.all([others, ...times(POOL_SIZE, (i) => assert.rejects(call(i), { code: 'P2028' }))]);
+      const lock = (tx: object) => lockIn(tx, id, () => sleep(1500).then(() => expect(0)));
+      const call = form === 'lockIn' ? begin(lock) : transaction(begin, lock, { key: id });
+      await assert.rejects(call, { code: 'P2028' });
       await expect(0);
     });
   }
@@ -369,6 +366,7 @@ withLibrariesAt(process.env.HF_QUICK ? [] : mysqlBanks, (library, target) => {
     await sleep(1500);
     await commit();
     await call;
+    await sleep(200); // the pool needs a moment to see that the server has closed the connection
     await expect(0);
   });
 }, 'prisma');
@@ -467,7 +465,7 @@ for (const target of banks) {
           const close = () => new Promise((done) => void (db as Closable).end(done)?.then(done));
           await send('BEGIN');
           if (last !== 'SELECT 1') await refused(lockIn(db, newName(), () => send(last)), 'HF_ETRANSACTION');
-          await send('BEGIN');
+          await send('ROLLBACK').then(() => send('BEGIN'));
           await assert.rejects(lockIn(db, newName(), () => send(last).then(close)));
         }
       }
