@@ -14,7 +14,7 @@ import holdfast
 
 OPEN = {
     "postgresql": "SELECT holdfast_open('{nonce}', '{stamp}', '-', '-', 1, 10000)",
-    "mysql": "CALL holdfast_begin_v2('{nonce}', '{stamp}', '-', '-', 1, 10000, FALSE)",
+    "mysql": "CALL holdfast_begin('{nonce}', '{stamp}', '-', '-', 1, 10000, FALSE)",
 }
 CLOSE = {
     "postgresql": "SELECT holdfast_close('{nonce}', '-', '-')",

@@ -18,6 +18,15 @@ PyObject *guards_schema(PyObject *Py_UNUSED(module), PyObject *args)
     return Py_BuildValue("z", hf_guard_schema(dialect, (size_t)index));
 }
 
+PyObject *guards_replacement(PyObject *Py_UNUSED(module), PyObject *args)
+{
+    Py_ssize_t index;
+
+    if (!PyArg_ParseTuple(args, "n", &index))
+        return NULL;
+    return Py_BuildValue("z", hf_guard_replacement((size_t)index));
+}
+
 PyObject *guards_statement(PyObject *Py_UNUSED(module), PyObject *args)
 {
     const char *dialect, *name;

@@ -6,6 +6,7 @@
 #include <Python.h>
 
 PyObject *guards_schema(PyObject *module, PyObject *args);
+PyObject *guards_replacement(PyObject *module, PyObject *args);
 PyObject *guards_statement(PyObject *module, PyObject *args);
 PyObject *guards_triggers(PyObject *module, PyObject *args);
 PyObject *guards_file(PyObject *module, PyObject *args);

@@ -33,6 +33,7 @@ static PyMethodDef functions[] = {
     {"signal_loss", loss_signal, METH_NOARGS},
     {"wait_for_loss", loss_wait, METH_VARARGS},
     {"guard_schema", guards_schema, METH_VARARGS},
+    {"guard_replacement", guards_replacement, METH_VARARGS},
     {"guard_statement", guards_statement, METH_VARARGS},
     {"guard_triggers", guards_triggers, METH_VARARGS},
     {"guard_file", guards_file, METH_VARARGS},

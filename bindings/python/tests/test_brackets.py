@@ -54,25 +54,22 @@ def test_a_block_that_commits_is_no_success_and_its_mark_is_not_done(bank, local
 @only("sqlite3-plain", "psycopg-plain", "pymysql-plain")
 @pytest.mark.parametrize("stored", [None, b"", b"some"], ids=["bare", "empty", "result"])
 def test_a_mark_of_the_plain_routines_is_done(bank, local, name, stored):
-    """Clients up to 0.4 wrote their marks with holdfast_once, as plain SQL still may."""
+    """Older clients wrote their marks with holdfast_once, which only SQLite still has."""
 
-    def call(routine, *values):
-        verb = {
-            "sqlite": f"INSERT INTO {routine} VALUES",
-            "postgresql": f"SELECT {routine}",
-            "mysql": f"CALL {routine}",
+    def write_mark(key, request):
+        rest = {
+            "sqlite": "(name, request, result, keep_ms, expires_at) VALUES(?, ?, ?, 1, julianday() + 1)",
+            "postgresql": "VALUES(%s, %s, %s, '1 day', now() + '1 day')",
+            "mysql": "VALUES(%s, %s, %s, 1, UTC_TIMESTAMP() + INTERVAL 1 DAY)",
         }
         with closing(bank.db.cursor()) as cursor:
-            marks = ",".join(["?" if bank.dialect == "sqlite" else "%s"] * len(values))
-            cursor.execute(f"{verb[bank.dialect]}({marks})", values)
+            cursor.execute(f"INSERT INTO holdfast_done {rest[bank.dialect]}", (key, request, stored))
 
     for ending, request in (b"", None), ("東京😀".encode(), "payload"), (b"\0", None), (b"\xff", "payload"):
         key = name.encode() + ending
         row = f"#holdfast-sha256-{sha256(key).hexdigest()}" if len(ending) == 1 else key.decode()
         with bank.begun():
-            call("holdfast_once", row, sha256(request.encode()).hexdigest() if request else "", 3_600_000)
-            if stored is not None:
-                call("holdfast_complete", row, stored)
+            write_mark(row, sha256(request.encode()).hexdigest() if request else "")
         forms = [holdfast.once_in(bank.db, key, request=request, lock=lock) for lock in (None, local.lock(name))]
         if ending != b"\0":  # no store takes that
             forms.append(local.once(key, request=request).transaction(bank.db))
@@ -143,10 +140,34 @@ def test_an_outer_block_outlives_failed_and_deep_inner_ones(bank, local, name):
             bank.deposit()
             raise KeyError
         with ExitStack() as stack:
-            for depth in range(10):
+            for depth in range(7):
                 stack.enter_context(holdfast.once_in(bank.db, f"{name}:{depth}"))
             bank.deposit()
     assert bank.balance == 1
+
+
+@only("pymysql-plain")
+def test_mysql_refuses_a_ninth_nested_block(bank, name):
+    with pytest.raises(holdfast.TransactionError, match="at most 8"), ExitStack() as stack:
+        for depth in range(9):
+            stack.enter_context(holdfast.once_in(bank.db, f"{name}:{depth}"))
+
+
+@only("pymysql-plain")
+def test_a_result_that_exceeds_max_allowed_packet(bank, name):
+    result = b"x" * 60_000
+    holdfast.once_in(bank.db, name)(lambda: result)()
+    usual = bank.outside("SELECT @@global.max_allowed_packet")
+    bank.outside("SET GLOBAL max_allowed_packet = 102400")
+    try:
+        with bank.rival() as small:
+            assert holdfast.once_in(small.db, name)(pytest.fail)() == result
+            with small.begun():
+                assert holdfast.once_in(small.db, name)(pytest.fail)() == result
+            with pytest.raises(holdfast.InvalidArgument, match="max_allowed_packet"):
+                holdfast.once_in(small.db, name + "new")(lambda: result)()
+    finally:
+        bank.outside(f"SET GLOBAL max_allowed_packet = {usual}")
 
 
 @only("pymysql-session")

@@ -22,6 +22,8 @@ def interruptions(action, stride=1):
         nonlocal steps_left
         if event == "return" and frame.f_globals["__name__"] in ("holdfast._guarded", "holdfast._mutex"):
             return  # no handler runs at the end of their __enter__; see _guard_in_python()
+        if event == "return" and frame.f_code is holdfast.lock_in.__code__:
+            return  # nor between the return of a function in Python and its with statement
         if event == "c_call" and function.__qualname__ == "RLock.__exit__":
             return  # nor between a block and the release of its mutex, which would stay locked for all later tests
         # Python ignores an exception in a generator that is being collected.

@@ -106,7 +106,7 @@ async def test_a_cancelled_waiter_holds_nothing(bank, way, name):
     assert bank.balance == 0
 
 
-@only("psycopg-plain")
+@only("psycopg-plain", "pymysql-plain")
 def test_a_block_that_is_entered_late_has_its_lock(bank, name):
     block = holdfast.lock_in(bank.db, name)
     bank.db.commit()

@@ -17,7 +17,7 @@ LOCK = "lock(text, bigint), holdfast_lock(text[], bigint)"  # PostgreSQL has two
 # By dialect: the routine that each form calls first.
 ROUTINES = {
     "postgresql": {"transaction": "open", "once_in": "open", "nested": "open", "join": "join", "lock_in": LOCK},
-    "mysql": {"transaction": "begin_v2", "once_in": "begin", "nested": "open", "join": "join_v2", "lock_in": "enter"},
+    "mysql": {"transaction": "begin", "once_in": "begin", "nested": "open", "join": "join", "lock_in": "begin_work"},
 }
 
 
@@ -100,30 +100,31 @@ async def test_an_async_call_misses_a_routine(bank, way, local, name):
 def test_a_lock_ends_the_transaction_that_it_has_begun(bank, local, name):
     with scratch(bank) as new:
         drop(new, ROUTINES[new.dialect]["lock_in"])
-        with asks_for_installation(new), holdfast.lock_in(new.db, name):
-            pytest.fail("entered")
+        with asks_for_installation(new):
+            holdfast.lock_in(new.db, name)
         assert_nothing_is_left(new, local.lock(name))
 
 
 @only("mysqldb-django")
 def test_a_join_needs_the_routine_of_its_permission(bank, local, name):
     with scratch(bank) as new:
-        drop(new, "enter")
+        drop(new, "begin_work")
         with asks_for_installation(new):
             use("join", new, local.lock(name))
         assert_nothing_is_left(new, local.lock(name))
 
 
 @only("pymysql-session")
-@pytest.mark.parametrize(("form", "routine"), [("join", "end_silent"), ("lock_in", "end_silent_holders")])
-def test_take_over_misses_a_routine(bank, local, name, form, routine):
+def test_take_over_misses_its_routine(bank, local, name, caplog):
     with scratch(bank) as new, closing(connect(new.driver, new.url)) as frozen:
         holdfast.install_guards(new.db, take_over=60)
-        drop(new, routine)
+        drop(new, "end_silent")
         with local.lock(name).transaction(frozen):
-            local.break_lock(name)
-            with asks_for_installation(new), new.begun():
-                local.lock(name).join(new.db) if form == "join" else holdfast.lock_in(new.db, name, within=2)
+            with asks_for_installation(new):
+                holdfast.lock_in(new.db, name, within=1)
+            with pytest.raises(holdfast.Busy), new.begun():
+                holdfast.lock_in(new.db, name, within=1)
+    assert "owner must install it" in caplog.text
 
 
 @only("psycopg-plain", "pymysql-plain")
@@ -159,11 +160,11 @@ def test_only_the_owner_can_complete_the_schema(bank):
 @only("psycopg-django", "mysqldb-django")
 def test_a_migration_counts_only_when_the_schema_is_current(bank):
     with scratch(bank) as admin:
-        call_command("migrate", "holdfast", "0010", database=admin.db.alias, verbosity=0)
+        call_command("migrate", "holdfast", "0011", database=admin.db.alias, verbosity=0)
         drop(admin, ROUTINES[admin.dialect]["lock_in"])
         with as_application(admin, "SELECT, INSERT, EXECUTE") as application:
             with asks_for_installation(application):
                 call_command("migrate", database=application.db.alias, verbosity=0)
-            assert len(MigrationRecorder(application.db).applied_migrations()) == 10
+            assert len(MigrationRecorder(application.db).applied_migrations()) == 11
             holdfast.install_guards(admin.db)
             call_command("migrate", database=application.db.alias, verbosity=0)

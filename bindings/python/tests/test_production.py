@@ -80,9 +80,9 @@ class LosingRelay(Relay):
 @only("psycopg-plain", "psycopg-django", "psycopg2-session", "pymysql-plain", "pymysql-session")
 def test_a_lost_reply_leaves_the_commit_in_doubt(bank, local, name):
     with LosingRelay(bank.url) as relay, closing(Bank(f"{bank.driver}-{bank.layer}", relay.url)) as far:
-        with pytest.raises(Exception) as caught, holdfast.once_in(far.db, name, lock=local.lock(name)):
+        with pytest.raises(holdfast.InDoubt) as caught, holdfast.once_in(far.db, name, lock=local.lock(name)):
             far.run("UPDATE account SET balance = 5")
-    assert holdfast.is_in_doubt(caught.value) and not isinstance(caught.value, holdfast.Error)
+    assert holdfast.is_in_doubt(caught.value) and "Error" in type(caught.value.__cause__).__name__
     assert bank.balance == 5 and by_label(local, "transactions") == {"unknown": 1}
 
 

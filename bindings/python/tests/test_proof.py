@@ -11,7 +11,7 @@ import sqlalchemy
 
 import holdfast
 from async_databases import DEPOSIT, begun, opened, run, through
-from databases import Bank, only, protect, scratch
+from databases import Bank, connect, only, protect, scratch
 from support import in_loop, variants
 from test_interruption import interruptions
 from test_lock_in import heavy_rival, is_locked, needing_the_rival
@@ -106,14 +106,30 @@ def test_a_rollback_to_a_raw_savepoint_hides_no_deadlock(vault, take):
 
 
 @only("pymysql-session", "mysqldb-django")
-@pytest.mark.parametrize("end", ["commit", "rollback"])
-def test_the_raw_connection_may_end_the_transaction(vault, take, end):
+def test_a_commit_past_the_framework_is_proved_first(vault, take):
     with vault.begun():
         take(vault.db, NAME)
         vault.deposit()
-        getattr(native(vault), end)()
+        native(vault).commit()
         let_a_rival_commit(vault)
-    assert vault.balance == (end == "commit") and permission(vault) is None
+    assert vault.balance == 1 and permission(vault) is None
+
+
+@only("pymysql-session", "mysqldb-django")
+def test_a_rollback_past_the_framework_fails_its_commit(vault, take):
+    with pytest.raises(holdfast.TransactionError, match="cannot commit"), vault.begun():
+        take(vault.db, NAME)
+        vault.deposit()
+        native(vault).rollback()
+    assert vault.balance == 0 and permission(vault) is None
+
+
+@only("psycopg-session", "pymysql-session", "mysqldb-core")
+def test_a_framework_may_commit_inside_the_block(bank, name):
+    with holdfast.lock_in(bank.db, name):
+        bank.deposit()
+        bank.db.commit()
+    assert bank.balance == 1
 
 
 @through("aiomysql-core", "asyncmy-session")
@@ -130,7 +146,7 @@ async def test_a_raw_savepoint_of_an_async_engine(vault, way):
     assert vault.balance == 1
 
 
-@only("pymysql-plain", "mysqldb-django")
+@only("mysqldb-django")
 def test_the_work_may_analyze_its_table(vault):
     with vault.begun(), holdfast.lock_in(vault.db, NAME):
         vault.deposit()
@@ -140,13 +156,17 @@ def test_the_work_may_analyze_its_table(vault):
 
 
 @only("pymysql-session", "mysqldb-django", "pymysql-plain")
-def test_the_work_may_choose_other_databases(vault):
+def test_the_work_must_return_from_another_database(vault):
     own = vault.url.rpartition("/")[2]
-    with scratch(vault) as other, vault.begun(), holdfast.lock_in(vault.db, NAME):
-        native(vault).select_db(other.url.rpartition("/")[2])
-        with holdfast.lock_in(vault.db, "other"):
-            vault.run("USE information_schema")
-            vault.run(f"UPDATE {own}.account SET balance = 1")
+
+    def pay(*last_steps):
+        with vault.begun(), holdfast.lock_in(vault.db, NAME):
+            for sql in "USE information_schema", f"UPDATE {own}.account SET balance = balance + 1", *last_steps:
+                vault.run(sql)
+
+    pay(f"USE {own}")
+    with pytest.raises(holdfast.TransactionError, match="switch back"):
+        pay()
     assert vault.balance == 1 and permission(vault) is None
 
 
@@ -163,7 +183,7 @@ def test_the_proof_outlasts_a_visit_to_another_database(vault, take):
 @only("pymysql-plain", "pymysql-autocommit")
 def test_a_deadlock_among_unbuffered_rows_fails_the_block(vault):
     has_autocommit = vault.layer == "autocommit"
-    reason = "may have committed by themselves" if has_autocommit else "rolled back"
+    reason = "may have committed" if has_autocommit else "rolled back"
     with pytest.raises(holdfast.TransactionError, match=reason), vault.begun(), holdfast.lock_in(vault.db, NAME):
         with heavy_rival(vault, NAME), pytest.raises(Exception, match="Deadlock"):
             cursor = vault.db.cursor(pymysql.cursors.SSCursor)
@@ -173,7 +193,7 @@ def test_a_deadlock_among_unbuffered_rows_fails_the_block(vault):
     assert vault.balance == has_autocommit and permission(vault) is None
 
 
-@only("pymysql-plain")
+@only("pymysql-session")
 def test_a_statement_that_commits_implicitly_gets_a_warning(vault, caplog, monkeypatch):
     monkeypatch.setattr("holdfast._guards.state.permission._warned", {})
     with vault.begun(), holdfast.lock_in(vault.db, NAME):
@@ -181,21 +201,60 @@ def test_a_statement_that_commits_implicitly_gets_a_warning(vault, caplog, monke
     assert "run without their lock" in caplog.text
 
 
-@only("pymysql-plain", "mysqldb-autocommit")
-@pytest.mark.parametrize("end", ["commit", "rollback", "COMMIT", "ROLLBACK", "ROLLBACK TO earlier"])
-def test_a_block_may_end_its_own_transaction(vault, end, caplog):
-    with vault.begun():
-        vault.run("SAVEPOINT earlier")
-        with holdfast.lock_in(vault.db, NAME):
-            vault.deposit()
-            getattr(vault.db, end)() if end.islower() else vault.run(end)
-            if " " in end:
-                holdfast.lock_in(vault.db, NAME)
-                vault.deposit()
-            else:
-                let_a_rival_commit(vault)
-            vault.run("SELECT * FROM account")
-    assert vault.balance == (end.upper() != "ROLLBACK") and permission(vault) is None and not caplog.text
+@only("plain", "mysqldb-autocommit")
+@pytest.mark.parametrize("end", ["commit", "rollback", "COMMIT", "ROLLBACK", "ROLLBACK TO earlier", "close"])
+def test_a_block_that_ends_its_transaction_fails(bank, name, end):
+    with pytest.raises(holdfast.TransactionError):
+        bank.run("BEGIN" if bank.dialect != "postgresql" else "SELECT 1")
+        bank.run("SAVEPOINT earlier")
+        with holdfast.lock_in(bank.db, name):
+            bank.deposit()
+            getattr(bank.db, end)() if end.islower() else bank.run(end)
+            if end != "close":
+                bank.run("SELECT * FROM account")
+    if end == "close":
+        bank.db = connect(bank.driver, bank.url)
+    bank.db.rollback()
+    is_seen = bank.dialect == "mysql" or (bank.driver, end) == ("psycopg", "commit")
+    assert bank.balance == (end.upper() == "COMMIT" and not is_seen)
+    with bank.begun(), holdfast.lock_in(bank.db, name):
+        assert bank.dialect != "mysql" or bank.value("SELECT LENGTH(@holdfast_passed)") == 67
+
+
+@only("pymysql-plain")
+def test_the_server_notices_a_commit_that_the_driver_hides(vault):
+    vault.run("PREPARE hidden FROM 'COMMIT'")
+    with (
+        pytest.raises(holdfast.TransactionError, match="lost the lock"),
+        vault.begun(),
+        holdfast.lock_in(vault.db, NAME),
+    ):
+        vault.run("EXECUTE hidden")
+        vault.deposit()
+    assert vault.balance == 0 and permission(vault) is None
+
+
+@through("plain")
+@in_loop
+async def test_an_async_block_that_rolls_back_fails(bank, way, name):
+    async with opened(bank, way) as db:
+        with pytest.raises(holdfast.TransactionError):
+            await run(db, "BEGIN" if way != "psycopg-plain" else "SELECT 1")
+            async with holdfast.lock_in_async(db, name):
+                await run(db, "ROLLBACK")
+                await run(db, "BEGIN" if way != "psycopg-plain" else "SELECT 1")
+
+
+@only("psycopg-plain", "psycopg2-plain", "pymysql-plain", "mysqldb-plain")
+@pytest.mark.parametrize("form", [holdfast.lock_in, holdfast.once_in])
+def test_a_cut_that_the_work_has_caught_is_temporary(bank, name, form):
+    is_mysql = bank.dialect == "mysql"
+    with pytest.raises(holdfast.Unreachable), form(bank.db, name):
+        session = bank.value("SELECT CONNECTION_ID()" if is_mysql else "SELECT pg_backend_pid()")
+        bank.outside(f"KILL {session}" if is_mysql else f"SELECT pg_terminate_backend({session}, 20000)")
+        with suppress(Exception):
+            bank.run("SELECT SLEEP(1)" if is_mysql else "SELECT 1")
+    bank.db = connect(bank.driver, bank.url)
 
 
 @only("pymysql-session", "mysqldb-django", "pymysql-plain")
@@ -221,8 +280,6 @@ def test_a_guarded_block_leaves_no_tag_behind(vault, local):
 
 @only("mysqldb-core", "mysqldb-django", "pymysql-plain")
 def test_the_requests_around_the_work(bank, name):
-    """A driver's lock_in() cannot know that a with statement will follow, so that locks again."""
-
     def count():
         with bank.begun():
             return int(bank.value(f"SELECT variable_value FROM {status} WHERE variable_name = 'Questions'"))
@@ -236,8 +293,18 @@ def test_the_requests_around_the_work(bank, name):
     status = (
         f"{'information' if 'MariaDB' in bank.outside('SELECT VERSION()') else 'performance'}_schema.session_status"
     )
-    added = requests(lambda: holdfast.lock_in(bank.db, name)) - requests(nullcontext)
-    assert added == (3 if bank.layer == "plain" else 2)
+    assert requests(lambda: holdfast.lock_in(bank.db, name)) - requests(nullcontext) == 2
+
+
+@only("pymysql-plain")
+def test_only_a_block_has_the_permission(vault):
+    with vault.begun():
+        block = holdfast.lock_in(vault.db, NAME)
+        assert is_locked(vault, NAME)
+        assert vault.value("SELECT COALESCE(@holdfast_passed, @holdfast_works)") is None
+        with block:
+            vault.deposit()
+    assert vault.balance == 1 and permission(vault) is None
 
 
 @only("pymysql-plain")
@@ -245,7 +312,7 @@ def test_the_requests_around_the_work(bank, name):
 def test_no_interruption_of_a_nested_lock_leaves_a_permission(vault):
     def lock():
         with holdfast.lock_in(vault.db, "other"), holdfast.lock_in(vault.db, NAME):
-            vault.db.commit()
+            pass
 
     for step in interruptions(lock, stride=variants(13, 1)[-1]):
         assert vault.value("SELECT @holdfast_passed") is None, step
@@ -300,12 +367,6 @@ def test_a_block_of_a_failed_transaction_raises(bank, name):
     for block in lambda: holdfast.lock_in(bank.db, name), lambda: holdfast.once_in(bank.db, name):
         with pytest.raises(holdfast.TransactionError, match="failed"), bank.begun(), block():
             fail(bank.db)
-    with holdfast.lock_in(bank.db, name):
-        fail(bank.db)
-        bank.db.rollback()
-    with pytest.raises(holdfast.TransactionError, match="has failed"), holdfast.lock_in(bank.db, name):
-        bank.outside(f"SELECT pg_terminate_backend({bank.db.info.backend_pid}, 20000)")
-        fail(bank.db)
 
 
 @through("asyncpg", "psycopg-plain", "psycopg-session")
@@ -318,15 +379,4 @@ async def test_a_failed_async_transaction(bank, way, name):
                     await run(db, "SELECT 1 / 0")
         async with begun(db), holdfast.lock_in_async(db, name):
             await run(db, DEPOSIT)
-    assert bank.balance == 1
-
-
-@through("asyncpg")
-@in_loop
-async def test_a_statement_may_outlast_its_block(bank, way, name):
-    async with opened(bank, way) as db, begun(db):
-        async with holdfast.lock_in_async(db, name):
-            task = asyncio.create_task(run(db, DEPOSIT))
-            await asyncio.sleep(0)
-        await task
     assert bank.balance == 1

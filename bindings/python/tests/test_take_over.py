@@ -7,14 +7,16 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager, suppress
 from functools import partial
+from threading import Event
 
 import pytest
+import sqlalchemy
 
 import async_databases
 import holdfast
 from async_databases import DEPOSIT, begun, opened, run, through
 from databases import Bank, connect, only, scratch
-from support import PATIENCE, figure, in_loop, until, until_async, variants
+from support import PATIENCE, figure, in_loop, until, variants
 
 ENDED = "it may have ended this transaction"
 
@@ -45,13 +47,19 @@ def test_a_periodic_job_in_the_database(bank, local, name, caplog):
 
 
 @only("pymysql-session", "mysqldb-django", "psycopg2-session")
-def test_a_join_keeps_its_earlier_writes(bank, local, name, caplog):
+def test_a_join(bank, local, name, caplog):
+    """On MySQL, only the next try passes."""
+
+    def has_passed():
+        with suppress(holdfast.Busy), later.begun():
+            later.run("INSERT INTO visit VALUES(1)")
+            local.all(name, name + "b").join(later.db, within=1 if bank.dialect == "mysql" else PATIENCE)
+            later.deposit()
+        return later.balance == 1
+
     with behind_a_silent_holder(bank, local, name) as later:
         later.outside("CREATE TABLE visit(id INT)")
-        with later.begun():
-            later.run("INSERT INTO visit VALUES(1)")
-            local.all(name, name + "b").join(later.db, within=PATIENCE)
-            later.deposit()
+        until(has_passed)
         assert later.outside("SELECT count(*) FROM visit") == 1
         assert re.search(f"take-over has ended .*, in the wait for '{name}", caplog.text)
 
@@ -62,10 +70,12 @@ async def test_the_async_forms(bank, way, local, name):
     with behind_a_silent_holder(bank, local, name) as later:
         async with opened(later, way) as db:
             is_joined = way.endswith("session")
-            async with db.begin() if is_joined else local.lock(name).transaction(db, within=PATIENCE):
-                if is_joined:
-                    await local.lock(name).join_async(db, within=PATIENCE)
-                await run(db, DEPOSIT)
+            while later.balance == 0:
+                with suppress(holdfast.Busy):
+                    async with db.begin() if is_joined else local.lock(name).transaction(db, within=PATIENCE):
+                        if is_joined:
+                            await local.lock(name).join_async(db, within=1)
+                        await run(db, DEPOSIT)
 
 
 @through("asyncpg-plain", "asyncpg-session", "psycopg-plain", "asyncmy-plain", "aiomysql-session")
@@ -111,24 +121,66 @@ def behind_a_transaction_lock(usual, name, silence_s=1, waiters=1):
 
 
 @only(*variants("mysqldb-django", "pymysql-session", "pymysql-plain", "psycopg-django"))
-def test_a_waiter_ends_a_silent_holder_long_before_its_timeout(bank, name, caplog):
-    second = partial(connect, bank.driver, bank.url, dicts=True) if bank.layer == "plain" else None
+def test_a_waiter_with_a_second_connection_keeps_its_transaction(bank, name, caplog):
+    second = partial(connect, bank.driver, bank.url, dicts=True)
     with behind_a_transaction_lock(bank, name) as later, later.begun():
-        later.run("SELECT 1")
-        holdfast.lock_in(later.db, name, name + "b", within=3600, connect=second)
+        later.outside("CREATE TABLE visit(id INT)")
+        later.run("INSERT INTO visit VALUES(1)")
+        holdfast.lock_in(later.db, name, name + "b", within=4, connect=second)
         later.deposit()
-    assert later.balance == 1
-    until(lambda: re.search(f"take-over has ended .*, in the wait for '{name}", caplog.text))
+    assert later.outside("SELECT count(*) FROM visit") == 1
+    assert re.search(f"take-over has ended .*, in the wait for '{name}", caplog.text)
 
 
 @through(*variants("aiomysql-session", "asyncmy-plain", "aiomysql-plain", "asyncpg-plain"))
 @in_loop
-async def test_an_async_waiter_does_the_same(bank, way, name, caplog):
-    second = partial(async_databases.connect, way.split("-")[0], bank.url) if "plain" in way else None
+async def test_an_async_waiter_does_the_same(bank, way, name):
+    second = partial(async_databases.connect, way.split("-")[0], bank.url)
     with behind_a_transaction_lock(bank, name) as later:
-        async with opened(later, way) as db, begun(db), holdfast.lock_in_async(db, name, within=3600, connect=second):
+        async with opened(later, way) as db, begun(db), holdfast.lock_in_async(db, name, within=4, connect=second):
             await run(db, DEPOSIT)
-        await until_async(lambda: "take-over has ended" in caplog.text)  # the task that reports it needs this loop
+    assert later.balance == 1
+
+
+@only("pymysql-plain")
+def test_no_call_waits_long_for_its_second_connection(bank, name):
+    def from_a_full_pool():
+        requests.append(None)
+        has_room.wait(PATIENCE)
+        return connect(bank.driver, bank.url)
+
+    requests, has_room = [], Event()
+    with behind_a_transaction_lock(bank, name) as later:
+        for _ in range(2):
+            with pytest.raises(holdfast.Busy, match="once connect= gives"), later.begun():
+                holdfast.lock_in(later.db, name, within=1, connect=from_a_full_pool)
+        has_room.set()
+    assert len(requests) == 1
+
+
+@only("mysqldb-django", "pymysql-session", "mysqldb-core")
+@pytest.mark.parametrize("commits", variants(False, True))
+def test_a_framework_takes_over_after_its_transaction(bank, name, commits):
+    """It needs no second connection for that."""
+
+    def has_passed():
+        with suppress(holdfast.Busy), later.begun(), suppress(*[holdfast.Busy] * commits):
+            holdfast.lock_in(later.db, name, within=1)
+            later.deposit()
+            return True
+
+    with behind_a_transaction_lock(bank, name) as usual:
+        with closing(Bank(f"{bank.driver}-{bank.layer}", usual.url, sqlalchemy.StaticPool)) as later:
+            until(has_passed)
+    assert usual.balance == 1
+
+
+@only("pymysql-session", "mysqldb-core")
+def test_a_call_that_has_begun_its_transaction_takes_over_and_passes(bank, name):
+    with behind_a_transaction_lock(bank, name) as later:
+        holdfast.lock_in(later.db, name, within=3)
+        later.deposit()
+        later.db.commit()
     assert later.balance == 1
 
 
@@ -157,12 +209,14 @@ def test_a_crowd_ends_only_the_silent_holder(bank, name):
 
     def deposit():
         with closing(Bank(f"{bank.driver}-{bank.layer}", later.url)) as own:
-            for _ in range(rounds):
-                with own.begun():
-                    holdfast.lock_in(own.db, name, within=3 * PATIENCE)
+            done = 0
+            while done < rounds:
+                with suppress(holdfast.Busy), own.begun():
+                    holdfast.lock_in(own.db, name, within=2)
                     balance = own.value("SELECT balance FROM account")
                     time.sleep(0.1)
                     own.run(f"UPDATE account SET balance = {balance + 1}")
+                    done += 1
 
     callers, rounds = variants((8, 1), (48, 3))[-1]
     with behind_a_transaction_lock(bank, name, 3, callers) as later, ThreadPoolExecutor(callers) as pool:

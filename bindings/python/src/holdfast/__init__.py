@@ -15,8 +15,8 @@ These docstrings are the reference. The guide is docs/guide/python.md in Holdfas
 - `Store` opens a store by its URL, and inspects or breaks its locks.
 - `metrics()` returns this process's figures, which the module `holdfast.prometheus` gives to prometheus_client.
 - `PerCall` states the rules of decorators.
-- `Error` is the base of the exceptions, and says which of them are worth a retry. `is_in_doubt()` recognises a
-  commit whose outcome is unknown.
+- `Error` is the base of the exceptions, and says which of them are worth a retry. `InDoubt` is a commit whose
+  outcome is unknown.
 - The modules `holdfast.testing`, `holdfast.django` and `holdfast.alembic` are for pytest, Django and Alembic.
 
 Terms:
@@ -106,6 +106,7 @@ from ._errors import (
     Error,
     GaveUp,
     Holder,
+    InDoubt,
     InvalidArgument,
     LockLost,
     Mismatch,
@@ -192,6 +193,7 @@ __all__ = [
     "Error",
     "GaveUp",
     "Holder",
+    "InDoubt",
     "InvalidArgument",
     "Job",
     "Lock",

@@ -98,6 +98,14 @@ class OutdatedObject(TransactionError):
     """
 
 
+class InDoubt(Error):
+    """The commit of a `transaction()` or `once_in()` may or may not have succeeded. Holdfast never repeats such a call.
+
+    A call with a key is safe to repeat. Without a key, look at the data first. `__cause__` is the driver's exception,
+    as for a connection that broke during the commit, or the exception of a hook around the commit, such as `on_commit`.
+    """
+
+
 class Deadlock(Error, RuntimeError):
     """The wait could never end, because the holder cannot go on while the caller waits.
 
@@ -157,6 +165,9 @@ class Unreachable(StoreError, ConnectionError):
 
     If an acquire raises this, you do not hold the lock. If the store has granted it after all, Holdfast releases it in
     the background.
+
+    A transaction raises it if Holdfast finds the connection to your database cut before the commit. If a statement
+    meets the cut, you get the driver's exception instead.
     """
 
 

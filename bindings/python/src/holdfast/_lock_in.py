@@ -4,8 +4,11 @@
 from __future__ import annotations
 
 import logging
+import sys
 from collections.abc import Callable, Coroutine, Generator, Iterable, Sequence
 from contextlib import AbstractContextManager, suppress
+from opcode import opmap
+from types import FrameType
 from typing import Any
 
 from . import _aio
@@ -21,6 +24,9 @@ from ._metrics.process import this_process
 from ._options import Name, Seconds, encode_name
 
 _NAME_MAX = 1024
+# What a with statement runs after its expression, up to Python 3.10, up to 3.13, and since then.
+_ENTERS = {opmap.get(name) for name in ("SETUP_WITH", "BEFORE_WITH")}
+_ENTERS_AFTER_COPY = opmap.get("COPY"), opmap.get("LOAD_SPECIAL")
 
 log = logging.getLogger("holdfast")
 
@@ -41,9 +47,10 @@ def lock_in(
     The call needs the schema of `install_guards()`, but no store. A transaction may lock a name again. Only the reads
     after the call are protected. If you roll back to a savepoint from before the call, call it again.
 
-    With a bare driver, write `with holdfast.lock_in(db, name):` around the work. Holdfast cannot see the end of that
-    driver's transaction, so a protected table of MySQL accepts writes only inside the block. The call itself takes the
-    lock, and the end of the block does not release it.
+    With a bare driver, write `with holdfast.lock_in(db, name):` around the work, and commit after the block. Holdfast
+    cannot see the end of that driver's transaction, so the end of the block proves that the lock was kept, and a
+    protected table of MySQL accepts writes only inside the block. A commit or rollback inside it is an error. The call
+    itself takes the lock, and the end of the block does not release it.
 
     Args:
         db: A connection of Django inside `atomic()`, a Session or Connection of SQLAlchemy, or a driver's connection.
@@ -57,10 +64,12 @@ def lock_in(
             before the transaction's first lock, and expires all objects of the session. With False, unflushed changes
             are kept, so you can change one object and then lock the next, or lock inside a `before_flush` hook.
         within: The longest wait for all names together. The default is 10 s. MySQL rounds it up to whole seconds.
-        connect: A function that opens a new connection of a bare driver to the same server. On MySQL, take-over needs
-            one during a long wait. Holdfast may call it in another thread, and closes the connection. Django and
-            SQLAlchemy need no such function. Without it, a call that has itself begun the transaction ends a silent
-            holder only at the end of `within`, and a call in a transaction that your code has begun ends nobody.
+        connect: A function that opens a new connection of a bare driver to the same server, for take-over on MySQL.
+            That looks for a silent holder at the end of `within`. If it ends one, the call waits once more. Holdfast
+            calls the function in another thread, waits at most 1.5 s for the look, and closes the connection.
+            Without it, Holdfast looks on the call's own connection: at once if the call has begun the transaction,
+            and otherwise after the transaction, so that the next call passes. It cannot do the latter in a transaction
+            that your code has begun on a bare driver.
 
     Raises:
         Busy: A name was not free in time. The transaction can go on without the locked work.
@@ -68,12 +77,17 @@ def lock_in(
             the transaction back, and repeat all of it. A call that has itself begun the transaction starts over
             instead.
         TransactionError: The message names a mistake, such as a missing transaction or schema, or unflushed changes.
+            The end of a bare driver's block raises it if the lock was lost.
         InvalidArgument: There is no name, or a name is not valid.
     """
     if is_async(db):
         raise TypeError(f"this {type(db).__name__} is async; write await holdfast.lock_in_async(...)")
     block = _Block(_prepare(db, names, refresh, expire, within, connect, awaited=False))
-    block.lock()
+    try:
+        block.lock(_goes_to_with(sys._getframe().f_back))
+    except BaseException:
+        _leave(block, None)
+        raise
     return block
 
 
@@ -121,6 +135,20 @@ def _checked(name: Name) -> bytes:
     return encoded
 
 
+def _goes_to_with(frame: FrameType | None) -> bool:
+    """Return whether this frame passes the result of its current call straight to a with statement.
+
+    One request can then lock and open the block. Any other call must leave no permission, so its block locks again.
+    """
+    while frame:
+        code = frame.f_code.co_code
+        following = tuple(op for op in code[frame.f_lasti + 2 : frame.f_lasti + 32 : 2] if op)  # 0 is an inline cache
+        if following[:1] != (opmap["RETURN_VALUE"],):
+            return bool(following) and (following[0] in _ENTERS or following[:2] == _ENTERS_AFTER_COPY)
+        frame = frame.f_back
+    return False
+
+
 def _refuse_reuse(is_used: bool) -> None:
     if is_used:
         raise TransactionError("the result of lock_in() was used before; make a new call for each block")
@@ -131,20 +159,21 @@ def _leave(block: _Block, _journal: object) -> None:
 
 
 class _Block:
-    """The optional with statement. Its entry locks again, unless the call's lock is known to last."""
+    """The optional with statement. Unless it follows the call at once, the call's transaction may have ended."""
 
     def __init__(self, locking: Locking) -> None:
-        self.locking, self._is_used = locking, False
+        self.locking, self._is_open, self._is_used = locking, False, False
 
-    @guarded(_leave)
-    def lock(self, _journal: list[object]) -> None:
-        complete(self.locking.take(for_block=False))
+    def lock(self, for_block: bool) -> None:
+        complete(self.locking.take(for_block))
+        self._is_open = for_block
 
     @guarded(_leave)
     def __enter__(self, _journal: list[object]) -> None:
         _refuse_reuse(self._is_used)
         self._is_used = True
-        complete(self.locking.take(for_block=True))
+        if not self._is_open:
+            self.lock(for_block=True)
 
     @guarded(_leave)
     def __exit__(self, _journal: list[object], kind: object, error: object, traceback: object, /) -> None:

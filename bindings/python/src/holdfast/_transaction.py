@@ -73,7 +73,8 @@ class Transaction(Generic[T]):
     With Django:
 
     - Under ATOMIC_REQUESTS, decorate the view with `transaction.non_atomic_requests`.
-    - `on_commit` callbacks run after the commit and before the release. A callback's exception is never retried.
+    - `on_commit` callbacks run after the commit and before the release. A callback's exception becomes the cause of
+      `InDoubt`, and is never retried.
     - `refresh` calls `refresh_from_db()` on the guarded database, which also drops an object's prefetched sets. The
       object must come from that database or from a copy of it. Holdfast recognises a copy by signs such as being
       read-only or replicating. To declare one, add `"TEST": {"MIRROR": "default"}` to its entry in DATABASES, which
@@ -177,9 +178,9 @@ class Transaction(Generic[T]):
         if self._retries:
             raise InvalidArgument("a with statement cannot repeat its block; for retries=, decorate a function")
 
-    def _may_retry(self, flow: Flow, error: BaseException, failures: int) -> bool:
+    def _may_retry(self, error: BaseException, failures: int) -> bool:
         is_transient = isinstance(error, (Stale, SerializationFailure))
-        return is_transient and failures <= (self._retries or 0) and not flow.may_have_committed
+        return is_transient and failures <= (self._retries or 0)
 
     def _close_block(self, method: FrameType, journal: list[Block[_Use]]) -> _Use:
         block = self._blocks.take(method, journal)
@@ -198,7 +199,7 @@ class Transaction(Generic[T]):
                     result = cast(Outcome, held)._perform(work) if self._stores_result else work()
             except BaseException as error:
                 failures += 1
-                if not self._may_retry(flow, error, failures):
+                if not self._may_retry(error, failures):
                     count_end(flow, error)
                     raise
                 count_retry(flow, error)
@@ -217,7 +218,7 @@ class Transaction(Generic[T]):
                     result = await (cast(Outcome, held)._perform_async(work) if self._stores_result else work())
             except BaseException as error:
                 failures += 1
-                if not self._may_retry(flow, error, failures):
+                if not self._may_retry(error, failures):
                     count_end(flow, error)
                     raise
                 count_retry(flow, error)

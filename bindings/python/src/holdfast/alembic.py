@@ -6,9 +6,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from ._guards import rules
+from ._guards import schema as guards
 from ._guards.adapters import require_dialect
-from ._guards.refusals import installing
-from ._guards.schema import MYSQL_EXISTING, MYSQL_TOO_OLD, check_version, mysql_script, statements, take_over_statements
+from ._guards.support.blocking import complete
 from ._options import Seconds
 
 TABLES = frozenset(
@@ -29,20 +29,18 @@ def install_guards(*, take_over: Seconds | None = None) -> None:
     """Create or upgrade the guards' schema. Call this in a revision's `upgrade()`. It also works with `--sql`.
 
     It applies the whole schema of the installed Holdfast, so add another such revision after each upgrade of Holdfast.
+    On MySQL, the script of `--sql` replaces each procedure that a release has changed, so run it as their DEFINER.
     `take_over` is the option of `holdfast.install_guards()`.
     """
     from alembic import op
 
-    setting = take_over_statements(_dialect(), take_over)
-    if _dialect() != "mysql":
-        script = [*statements(_dialect(), "")]
-    elif op.get_context().as_sql:
-        script = mysql_script()
+    dialect = _dialect()
+    setting = guards.take_over_statements(dialect, take_over)
+    if op.get_context().as_sql:
+        _run([*(guards.mysql_script() if dialect == "mysql" else guards.statements(dialect)), *setting])
     else:
-        check_version(op.get_bind().exec_driver_sql(MYSQL_TOO_OLD).scalar())
-        script = [*statements("mysql", op.get_bind().exec_driver_sql(MYSQL_EXISTING).scalar())]
-    with installing():
-        _run([*script, *setting])
+        complete(guards.apply(dialect, lambda sql: op.get_bind().exec_driver_sql(sql).one(), lambda sql: _run([sql])))
+        _run(setting)
 
 
 def protect(

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 """The guards' tables under Alembic and in Django's tests."""
 
+import gzip
 import io
 import subprocess
 import sys
@@ -14,12 +15,15 @@ from alembic.autogenerate import compare_metadata
 from alembic.migration import MigrationContext
 from alembic.operations import Operations
 from django.core.management import call_command
+from django.db.migrations.state import ModelState, ProjectState
+from django.db.models import IntegerField
 from servers import TIMEOUT, environment, write_recipes
 
 import holdfast
 import holdfast.alembic
 from databases import Bank, only, silence
-from support import variants
+from holdfast.django.operations import Protect
+from support import ROOT, variants
 
 
 def new_database(bank):
@@ -50,23 +54,64 @@ def test_alembic_installs_the_guards_and_keeps_all_tables(bank, name):
 @only("psycopg-django")
 def test_the_last_migration_upgrades_the_schema(bank):
     with closing(Bank("psycopg-django", new_database(bank))) as new:
-        call_command("migrate", "holdfast", "0010", database=new.db.alias, verbosity=0)
+        call_command("migrate", "holdfast", "0011", database=new.db.alias, verbosity=0)
         new.outside("DROP FUNCTION holdfast_protect")
         call_command("migrate", database=new.db.alias, verbosity=0)
         assert new.outside("SELECT to_regproc('holdfast_protect')")
 
 
-@pytest.mark.parametrize("dialect", ["postgresql", "mysql"])
-def test_alembic_prints_the_schema(dialect):
+def offline_script(dialect):
     script = io.StringIO()
     options = {"as_sql": True, "output_buffer": script}
     with Operations.context(
         MigrationContext.configure(dialect_name=dialect, dialect_opts={"paramstyle": "named"}, opts=options)
     ):
         holdfast.alembic.install_guards()
-    assert "holdfast_close" in script.getvalue()
-    assert script.getvalue().startswith("DELIMITER") == (dialect == "mysql")
-    assert ("CALL holdfast_await_table" in script.getvalue()) == (dialect == "mysql")
+    return script.getvalue()
+
+
+def test_alembic_prints_the_schema():
+    assert "holdfast_close" in offline_script("postgresql") and offline_script("mysql").startswith("DELIMITER")
+
+
+def run_mysql_script(bank, script):
+    bank.outside(*filter(str.strip, script.partition("DELIMITER //")[2].partition("DELIMITER ;")[0].split("//\n")))
+
+
+def by_alembic(bank):
+    with bank.db.begin(), Operations.context(MigrationContext.configure(bank.db)):
+        holdfast.alembic.install_guards()
+
+
+def by_protect(bank):
+    state = ProjectState()
+    state.add_model(ModelState("bank", "Vault", [("id", IntegerField(primary_key=True))]))
+    bank.outside("CREATE TABLE bank_vault(id INT PRIMARY KEY)")
+    with bank.db.schema_editor() as editor:
+        Protect("Vault").database_forwards("bank", editor, state, state)
+
+
+@pytest.mark.parametrize(
+    ("bank", "install"),
+    [
+        ("pymysql-plain", lambda bank: holdfast.install_guards(bank.db)),
+        ("pymysql-session", lambda bank: holdfast.install_guards(bank.db)),
+        ("mysqldb-django", lambda bank: call_command("migrate", database=bank.db.alias, verbosity=0)),
+        ("mysqldb-django", by_protect),
+        ("mysqldb-core", by_alembic),
+        ("pymysql-plain", lambda bank: run_mysql_script(bank, offline_script("mysql"))),
+    ],
+    indirect=["bank"],
+    ids=["driver", "session", "migration", "Protect", "alembic", "alembic --sql"],
+)
+def test_each_installer_replaces_the_procedures_of_an_earlier_release(bank, install, name):
+    earlier = gzip.decompress((ROOT / "tests/compat/stored/schemas/guards-mysql-0.9.0.gz").read_bytes()).decode()
+    with closing(Bank(f"{bank.driver}-{bank.layer}", new_database(bank))) as old:
+        run_mysql_script(old, earlier)
+        install(old)
+        assert "(" not in old.outside(holdfast._native.guard_statement("mysql", "existing"))
+        with holdfast.once_in(old.db, name, commit=True), holdfast.lock_in(old.db, name):
+            pass
 
 
 @only("psycopg-plain")

@@ -360,7 +360,7 @@ def test_the_default_refuses_such_work_if_its_row_has_changed(bank, db, name, ca
 @in_loop
 async def test_no_flush_precedes_the_lock(bank, way, name, expire):
     def note(connection, cursor, sql, *_):
-        words = "holdfast_lock", "holdfast_enter", "holdfast_join", "INSERT INTO shop_line"
+        words = "holdfast_lock", "holdfast_begin_work", "holdfast_join", "INSERT INTO shop_line"
         order.extend(word for word in words if word in sql)
 
     with shop_in(bank):

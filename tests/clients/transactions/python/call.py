@@ -87,13 +87,16 @@ class Call:
 
     def _work(self) -> object:
         print("began", flush=True)
-        with ExitStack() as locks:
-            for step, value in self._steps:
-                if step == "lock":
-                    locks.enter_context(self._lock_in(value.split(",")))
-                else:
-                    self._take(step, value)
+        self._take_all(self._steps)
         return self._options.get("result")
+
+    def _take_all(self, steps: list[tuple[str, str]]) -> None:
+        """The steps after a lock are its block."""
+        for index, (step, value) in enumerate(steps):
+            if step == "lock":
+                with self._lock_in(value.split(",")):
+                    return self._take_all(steps[index + 1 :])
+            self._take(step, value)
 
     def _lock_in(self, names: list[str]) -> AbstractContextManager[None]:
         connect = getattr(self._library, "connect", None) if "spare" in self._options else None

@@ -16,6 +16,8 @@ CODES: dict[type[Exception], str] = {
     holdfast.Stale: "HF_STALE",
     holdfast.SerializationFailure: "HF_RETRY",
     holdfast.TransactionError: "HF_ETRANSACTION",
+    holdfast.InDoubt: "HF_EINDOUBT",
+    holdfast.Unreachable: "HF_EUNREACHABLE",
     holdfast.Busy: "HF_BUSY",
     holdfast.Mismatch: "HF_MISMATCH",
     holdfast.ResultLost: "HF_RESULT_LOST",
@@ -50,8 +52,7 @@ def answer(library: Library, line: str) -> str:
         return "failed"
     except Exception as error:
         code = next((code for kind, code in CODES.items() if isinstance(error, kind)), "other")
-        doubt = "; it may or may not have succeeded" if holdfast.is_in_doubt(error) else ""
-        return " ".join([code, *describe(error).split()]) + doubt
+        return " ".join([code, *describe(error).split()])
     return f"ok {result.decode() if isinstance(result, bytes) else result or ''}"
 
 

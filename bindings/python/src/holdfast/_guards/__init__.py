@@ -7,7 +7,7 @@ Each part imports only from the parts below it, and tests/test_imports.py checks
     rules.py       the rules of protected tables
     resources.py   guarded files and Redis
     transactions/  the steps of transaction(), join(), lock_in() and once_in(); start at steps.py
-    take_over/     ends the transaction of a silent holder
+    take_over.py   ends the transaction of a silent holder
     adapters.py    finds the adapter for an application's connection
     frameworks/    the adapters for Django and SQLAlchemy
     objects/       what a lock does to the objects that a session of SQLAlchemy has loaded
@@ -16,6 +16,6 @@ Each part imports only from the parts below it, and tests/test_imports.py checks
     state/         what Holdfast remembers about an open transaction, such as the permission for protected tables
     sql/           the library's statements, and the values that go into them
     support/       helpers that know no database
-    doubt.py       notes on an exception that its commit is in doubt
+    doubt.py       tells a commit in doubt from one that has failed
     refusals.py    turns a server's errors into this package's exceptions
 """

@@ -1,35 +1,35 @@
 # SPDX-License-Identifier: MIT
-"""Notes on an exception that its commit is in doubt. The type stays, because programs catch the driver's."""
+"""Tells a commit in doubt from one that has failed."""
 
 from __future__ import annotations
 
+from .._errors import InDoubt
 from .refusals import is_certain_refusal, is_from_hook, with_wrapped
 
 _NOTE = "the commit may or may not have succeeded; repeat a call that has a key, or else look at the data"
 
 
-def note_doubt(error: BaseException) -> None:
-    """Python has add_note() only from 3.11."""
-    if not _has_note(error):
-        vars(error)["__notes__"] = [*getattr(error, "__notes__", ()), _NOTE]
+def note_doubt(interruption: BaseException) -> None:
+    """A cancellation or an interruption must keep its type. Python has add_note() only from 3.11."""
+    if not is_in_doubt(interruption):
+        vars(interruption)["__notes__"] = [*getattr(interruption, "__notes__", ()), _NOTE]
 
 
-def judge_commit(error: BaseException) -> None:
+def raise_if_in_doubt(error: BaseException) -> None:
     """Call this with the error of a commit. A hook may have run before the commit or after it."""
-    if is_from_hook(error) or not is_certain_refusal(error):
+    if not isinstance(error, Exception):
         note_doubt(error)
+    elif is_from_hook(error) or not is_certain_refusal(error):
+        raise InDoubt(f"{_NOTE} ({type(error).__name__}: {str(error).strip()})") from error
 
 
 def is_in_doubt(error: BaseException) -> bool:
     """Return whether `error` has ended a `transaction()` or `once_in()` whose commit may or may not have succeeded.
 
-    That happens if the connection breaks during the commit, and the exception is then the driver's own. A cancellation
-    during the commit counts too, as does an error of a hook around it.
-
-    A call with a key is safe to repeat. Without a key, look at the data first.
+    That is true for `InDoubt`, for an exception that it has caused, and for a cancellation or an interruption during
+    the commit, which keeps its type.
     """
-    return any(map(_has_note, with_wrapped(error)))
-
-
-def _has_note(error: BaseException) -> bool:
-    return _NOTE in getattr(error, "__notes__", ())
+    return any(
+        isinstance(each, InDoubt) or isinstance(each.__cause__, InDoubt) or _NOTE in getattr(each, "__notes__", ())
+        for each in with_wrapped(error)
+    )

@@ -9,15 +9,26 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import NoReturn
 
-from .._errors import Done, Error, InvalidArgument, Mismatch, SerializationFailure, Stale, TransactionError, Unsupported
+from .._errors import (
+    Done,
+    Error,
+    InDoubt,
+    InvalidArgument,
+    Mismatch,
+    SerializationFailure,
+    Stale,
+    TransactionError,
+    Unreachable,
+    Unsupported,
+)
 
 ROLLED_BACK = ((1213,), (1020,))  # MySQL's errors for a deadlock, and for an outdated snapshot
 TIMEOUTS_ROLL_BACK = "SELECT @@innodb_rollback_on_timeout"
 _WRAPPERS_MAX = 16  # the causes of an exception may form a circle
-_CLOSED = "the guarded transaction was ended inside its block, because its connection was closed; repeat the call"
+_CUT = "the connection to the database was cut before the commit, so the transaction is rolled back; repeat all of it"
 _CLOSED_IN_DRIVER = re.compile(r"connection .*(closed|released back to the pool)|^\(?0\b")  # 0 is PyMySQL's number
 _EVENTS_MODULE = "sqlalchemy.event.attr"
-_LOCKS = re.compile(r"\bholdfast_(enter|lock)\b", re.I)
+_LOCKS = re.compile(r"\bholdfast_(begin_work|lock)\b", re.I)
 
 _CLASSES: dict[str, type[Error]] = {
     "LK001": Stale,
@@ -30,7 +41,6 @@ _CLASSES: dict[str, type[Error]] = {
     "LK008": SerializationFailure,
     "LK009": Unsupported,
     "LK011": TransactionError,
-    "LK016": TransactionError,
 }
 
 
@@ -54,8 +64,22 @@ def refuse_autocommit() -> NoReturn:
     raise TransactionError("lock_in() needs an open transaction, because the lock ends with it; begin one first")
 
 
-def refuse_closed() -> NoReturn:
-    raise TransactionError(_CLOSED)
+def refuse_cut() -> NoReturn:
+    raise Unreachable(_CUT)
+
+
+def refuse_inner_commit() -> NoReturn:
+    raise TransactionError(
+        "a commit inside the block of lock_in() would end its lock, so nothing was committed; commit after the block. "
+        "MySQL also commits at statements such as BEGIN, CREATE, ALTER and TRUNCATE"
+    )
+
+
+def refuse_unproved(cause: BaseException | None = None) -> NoReturn:
+    raise TransactionError(
+        "the lock was lost inside the block of lock_in(), by a commit, a rollback or a caught error, and writes may "
+        "have committed; commit or roll back after the block, and let database errors propagate"
+    ) from cause
 
 
 def refuse_other_task() -> NoReturn:
@@ -72,12 +96,6 @@ def raise_if_early_commit(error: BaseException) -> None:
             "the guarded transaction was ended inside its block by a commit, which the server has refused and rolled "
             "back; leave the commit to the with statement"
         ) from error
-
-
-def needed_repair(error: Exception) -> str | None:
-    """Return what the schema says if it has refused to be installed."""
-    found = re.search(r"holdfast LK01[45]: .*", text_of(error))
-    return found[0].rstrip("'") if found else None  # SQLite quotes it
 
 
 def _refusal_code(error: Exception) -> str | None:
@@ -135,7 +153,9 @@ def installing() -> Iterator[None]:
     try:
         yield
     except Exception as error:
-        if not _has_code(error, ("42501", "25006"), (1044, 1142, 1290, 1792, 1836)):
+        if repair := re.search(r"holdfast LK01[457]: .*", text_of(error)):
+            raise TransactionError(repair[0].rstrip("'")) from error  # SQLite quotes it
+        if not _has_code(error, ("42501", "25006"), (1044, 1142, 1290, 1370, 1792, 1836)):
             raise
         raise TransactionError(
             "Holdfast's schema is missing or outdated, and this connection may not change it "
@@ -158,6 +178,8 @@ def raise_if_refusal(error: Exception, name: str, routine: str = "guard") -> Non
     if code:
         reason = text.partition(f"holdfast {code}: ")[2].partition("\n")[0]
         raise _CLASSES.get(code, Error)(f"the {routine} of {name!r} says: {reason} ({code})") from error
+    if _has_code(error, (), (1153,)):
+        raise InvalidArgument(f"a statement of {name!r} is too long; raise the server's max_allowed_packet") from error
     if _has_code(error, (), (1449,)):
         raise TransactionError(f"{text}; create that account, and grant it rights on this database") from error
     raise_if_schema_error(error)
@@ -183,6 +205,15 @@ def _has_code(error: BaseException, states: tuple[str, ...], numbers: tuple[int,
 def is_missing_savepoint(error: BaseException) -> bool:
     is_of_mysql = _has_code(error, (), (1305,)) and "SAVEPOINT" in text_of(error)
     return is_of_mysql or _has_code(error, ("3B001", "25P01"), ()) or "no such savepoint" in text_of(error)
+
+
+def forbids_savepoints(error: BaseException) -> bool:
+    """MariaDB refuses all savepoints once the transaction has read a table of the engine Aria."""
+    return _has_code(error, (), (1178,))
+
+
+def is_too_large(error: BaseException) -> bool:
+    return _has_code(error, (), (1301,))
 
 
 def is_aborted(error: Exception) -> bool:
@@ -223,25 +254,24 @@ def ends_mysql_transaction(error: BaseException, sql: str = "") -> bool:
     return number in ROLLED_BACK or (number == (31008,) and bool(_LOCKS.search(sql)))
 
 
-def has_left(error: BaseException) -> bool:
-    """Return whether a leave has taken its permission back, and only its proof has failed."""
-    return _has_code(error, (), (31008, 31010, 31016))
-
-
-def has_work_ended_transaction(error: BaseException) -> bool:
-    return _has_code(error, (), (31016,))
+def is_failed_proof(error: BaseException) -> bool:
+    return _has_code(error, ("LK010",), (31010,))
 
 
 def raise_if_lock_lost(error: BaseException) -> None:
-    """Raise this package's exception for an error of a leave."""
-    if isinstance(error, Error):
-        return
-    if is_conflict(error) or _has_code(error, (), (31008,)):
+    """Raise this package's exception for an error of MySQL's holdfast_end_work."""
+    if is_conflict(error):
         raise SerializationFailure(
             f"this transaction cannot commit, because it conflicts with another one ({text_of(error)}); roll back and "
             "retry it"
         ) from error
-    _refuse_commit(text_of(error), error)
+    if is_failed_proof(error):
+        _refuse_commit(text_of(error), error)
+    if _has_code(error, (), (1044, 1046, 1109, 1142, 1146, 1305, 1370)):
+        raise TransactionError(
+            f"this transaction cannot commit, because its lock cannot be proved ({text_of(error)}); if the work "
+            "chooses another database, switch back before its end"
+        ) from error
 
 
 def _refuse_commit(reason: str, cause: BaseException | None = None) -> NoReturn:
@@ -263,11 +293,6 @@ def refusing_failed() -> Iterator[None]:
         if is_aborted(error):
             refuse_failed(error)
         raise
-
-
-def is_out_of_reach(error: BaseException) -> bool:
-    """Return whether MySQL lacks or denies a routine or a table, as it does after the USE of another database."""
-    return _has_code(error, (), (1044, 1046, 1109, 1142, 1146, 1305, 1370))
 
 
 def wraps_conflict(error: BaseException) -> bool:
@@ -310,8 +335,10 @@ def is_timeout(error: Exception) -> bool:
 
 def is_lost_connection(error: BaseException) -> bool:
     """PgBouncer has one SQLSTATE for all its errors, and a driver has none for what it notices by itself."""
+    if isinstance(error, InDoubt) and error.__cause__:
+        return is_lost_connection(error.__cause__)
     if isinstance(error, Error):
-        return error.args == (_CLOSED,)
+        return isinstance(error, Unreachable) and error.args == (_CUT,)
     if _has_code(error, ("57P01", "08000", "08003", "08006", "08007"), (1927, 2006, 2013)):
         return True
     if _state(error):

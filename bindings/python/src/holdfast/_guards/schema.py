@@ -4,45 +4,85 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
+from contextlib import ExitStack, asynccontextmanager, suppress
+from functools import partial
 from itertools import count
 from typing import Any
 
 from .. import _native
-from .._errors import InvalidArgument, TransactionError, Unsupported
+from .._errors import InvalidArgument, Unsupported
 from .._options import Seconds, to_ms
-from .adapters import database_of
-from .refusals import installing, needed_repair, raise_if_schema_error
-from .support.blocking import complete
+from .adapters import Call, database_of
+from .drivers.database import Database
+from .refusals import installing, raise_if_schema_error
+from .support.blocking import awaiting, complete
 from .transactions.steps import refuse_open
 
 _INSTALL_ADVICE = "Use engine.connect(), not begin(); in an Alembic revision, holdfast.alembic.install_guards()"
-MYSQL_EXISTING = _native.guard_statement("mysql", "existing")
-MYSQL_TOO_OLD = _native.guard_statement("mysql", "too_old")
 
 
-def check_version(answer: object) -> None:
-    """Raise Unsupported if the answer to MYSQL_TOO_OLD is a message."""
-    if "MySQL" in str(answer):
-        raise Unsupported(str(answer))
-
-
-def statements(dialect: str, existing: object) -> Iterator[str]:
-    """Leave out what the answer to MYSQL_EXISTING lists, because MySQL would wait for open transactions."""
+def _all_of(statement_at: Callable[[int], str | None]) -> Iterator[str]:
     for index in count():
-        if not (statement := _native.guard_schema(dialect, index)):
+        if not (statement := statement_at(index)):
             return
-        name = re.search(r"IF NOT EXISTS (holdfast_\w+)", statement)
-        if not name or f"<{name[1]}>" not in str(existing):
-            yield statement
+        yield statement
+
+
+def statements(dialect: str) -> list[str]:
+    return list(_all_of(partial(_native.guard_schema, dialect)))
+
+
+def _replacement(statement: str) -> list[str]:
+    definition = statement.partition("CREATE PROCEDURE IF NOT EXISTS ")[2]
+    name = definition.partition("(")[0]
+    steps = _all_of(_native.guard_replacement)
+    return [step.replace("NAME", name).replace("DEFINITION", definition) for step in steps]
 
 
 def mysql_script() -> list[str]:
-    """The statements for a database that cannot be asked what it has. `first` creates the procedure that waits."""
-    first, *rest = statements("mysql", "")
+    """The statements for a database that cannot be asked what it has, as in `holdfast schema --guards --replace`.
+
+    `first` creates the procedure that waits, and `last` is the check. Each procedure that has a revision is replaced.
+    """
+    first, *rest, last = statements("mysql")
     waits = [_native.guard_statement("mysql", name) for name in ("await_guards", "await_marks", "limit_wait")]
     check, restore = (_native.guard_statement("mysql", name) for name in ("check_version", "restore_wait"))
-    return [check, first, *waits, *rest, restore]
+    replacing = [step for each in (first, *rest) if "COMMENT 'revision " in each for step in _replacement(each)]
+    return [check, first, *waits, *rest, restore, *replacing, last]
+
+
+async def apply(
+    dialect: str, query: Callable[[str], Any], execute: Callable[[str], Any], call: Call = awaiting
+) -> None:
+    """Install the schema through these functions, which must use one connection. `query` returns a row.
+
+    On MySQL, this leaves out what is current, because the server would wait for open transactions.
+    """
+    existing = ""
+    if dialect == "mysql":
+        (too_old,) = await call(query, _native.guard_statement("mysql", "too_old"))
+        if "MySQL" in str(too_old):
+            raise Unsupported(str(too_old))
+        existing = str((await call(query, _native.guard_statement("mysql", "existing")))[0])
+    with installing():
+        for statement in statements(dialect):
+            found = re.search(r"IF NOT EXISTS (holdfast_\w+)", statement)
+            if found and f"({found[1]})" in existing:
+                await _replace(_replacement(statement), partial(call, execute))
+            elif not found or f"<{found[1]}>" not in existing:
+                await call(execute, statement)
+
+
+async def _replace(steps: list[str], execute: Callable[[str], Awaitable[object]]) -> None:
+    """The last step restores the session."""
+    try:
+        for step in steps:
+            await execute(step)
+    except Exception:
+        with suppress(Exception):
+            await execute(steps[-1])
+        raise
 
 
 def silence_s(take_over: Seconds) -> int:
@@ -60,40 +100,41 @@ def take_over_statements(dialect: str, take_over: Seconds | None) -> list[str]:
     return [f"{'CALL' if dialect == 'mysql' else 'SELECT'} holdfast_take_over({silence_s(take_over)})"]
 
 
+@asynccontextmanager
+async def _one_connection(database: Database, call: Call, advice: str) -> AsyncIterator[None]:
+    if not await call(database.is_idle, True):
+        refuse_open(advice)
+    stack = ExitStack()
+    try:
+        await call(lambda: stack.enter_context(database.one_connection()))
+        yield
+    except Exception:
+        if database.dialect == "mysql":  # without autocommit, a query has begun a transaction
+            with suppress(Exception):
+                await call(database.execute_alone, "ROLLBACK")
+        raise
+    finally:
+        await call(stack.close)
+
+
 async def _install(db: Any, take_over: Seconds | None, awaited: bool) -> None:
     database, call = database_of(db, awaited)
     setting = take_over_statements(database.dialect, take_over)
-    if not await call(database.is_idle, True):
-        refuse_open(_INSTALL_ADVICE)
-    is_mysql = database.dialect == "mysql"
-    if is_mysql:
-        check_version((await call(database.query_catalog, MYSQL_TOO_OLD))[0])
-    existing = (await call(database.query_catalog, MYSQL_EXISTING))[0] if is_mysql else ""
-    try:
-        with installing():
-            for statement in statements(database.dialect, existing):
-                await call(database.execute_alone, statement)
+    async with _one_connection(database, call, _INSTALL_ADVICE):
+        await apply(database.dialect, database.execute, database.execute_alone, call)
         for statement in setting:
             await call(database.execute_alone, statement)
-    except Exception as error:
-        if not (repair := needed_repair(error)):
-            raise
-        if is_mysql:  # without autocommit, the check has begun a transaction
-            await call(database.execute_alone, "ROLLBACK")
-        raise TransactionError(repair) from error
 
 
 async def _prune(db: Any, awaited: bool) -> None:
     database, call = database_of(db, awaited)
-    if not await call(database.is_idle, True):
-        refuse_open("In Django, stay outside of atomic() and ATOMIC_REQUESTS")
-    if database.dialect == "sqlite":
-        return
-    try:
-        await call(database.execute_alone, "CALL holdfast_prune()")
-    except Exception as error:
-        raise_if_schema_error(error)
-        raise
+    async with _one_connection(database, call, "In Django, stay outside of atomic() and ATOMIC_REQUESTS"):
+        try:
+            if database.dialect != "sqlite":
+                await call(database.execute_alone, "CALL holdfast_prune()")
+        except Exception as error:
+            raise_if_schema_error(error)
+            raise
 
 
 def install_guards(db: Any, *, take_over: Seconds | None = None) -> None:
@@ -101,7 +142,7 @@ def install_guards(db: Any, *, take_over: Seconds | None = None) -> None:
 
     It is safe at each start, and if the schema is current, it needs no right to create anything. It raises
     TransactionError if the schema is not current and this connection may not change it, or if the schema needs a
-    repair, as when its tables were dropped.
+    repair, as when its tables were dropped. On MySQL, only the account that has created a procedure may replace it.
 
     `db` is a blocking connection or session, as for `Lock.transaction()`. If it has an open transaction, the call
     raises TransactionError.

@@ -11,7 +11,7 @@ from django.db import router
 from django.db.migrations.operations.base import Operation
 
 from .._guards import rules, schema
-from .._guards.refusals import installing
+from .._guards.support.blocking import complete
 
 # A key among a model's options in the migrations' state. Django passes over those that begin with an underscore.
 _RULE = "_holdfast_rule"
@@ -86,12 +86,9 @@ def _has_columns(model: Any, rule: rules.Rule) -> bool:
 def _install_guards(connection: Any) -> None:
     """Unlike holdfast.install_guards(), this may run in the migration's transaction."""
     with connection.cursor() as cursor:
-        existing = ""
-        if connection.vendor == "mysql":
-            cursor.execute(schema.MYSQL_TOO_OLD)
-            schema.check_version(*cursor.fetchone())
-            cursor.execute(schema.MYSQL_EXISTING)
-            (existing,) = cursor.fetchone()
-        with installing():
-            for statement in schema.statements(connection.vendor, existing):
-                cursor.execute(statement)
+
+        def query(sql: str) -> object:
+            cursor.execute(sql)
+            return cursor.fetchone()
+
+        complete(schema.apply(connection.vendor, query, cursor.execute))

@@ -9,7 +9,7 @@ from contextlib import asynccontextmanager, suppress
 from typing import Any
 
 from ..._errors import TransactionError
-from ..refusals import refuse_autocommit
+from ..refusals import forbids_savepoints, refuse_autocommit
 from .database import Database, Row, has_rows, savepoint_statements, undoing
 from .driver_state import DriverState
 
@@ -52,7 +52,16 @@ class AsyncDriver(DriverState, Database):
     @asynccontextmanager
     async def savepoint(self) -> AsyncIterator[None]:
         begin, undo, release = savepoint_statements()
-        await self.execute(begin)
+        try:
+            await self.execute(begin)
+        except Exception as error:
+            self.lacks_savepoint = forbids_savepoints(error)
+            if not self.lacks_savepoint:
+                raise
+        if self.lacks_savepoint:
+            with self.watch():
+                yield
+            return
         try:
             with self.watch():
                 yield

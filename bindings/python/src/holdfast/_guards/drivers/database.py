@@ -78,9 +78,7 @@ class Database(ABC):
     identity: int  # of the connection or session
     placeholder: str | None = "%s"  # None keeps the numbers of PostgreSQL
     pool: object = None  # connections with the same pool lead to the same database
-    server: object = None  # of a framework: equal for the adapters that have the same second_connection()
     is_async = False  # of a framework: whether its driver is
-    hides_failure = False  # whether a failed transaction would seem to commit
     keeps_objects = False  # whether the call has expire=False
     _block_driver: DriverState  # of a framework
 
@@ -173,6 +171,10 @@ class Database(ABC):
     def note_rollback(self) -> None:
         """MySQL may have rolled the transaction back under a lock, so what follows must not commit."""
 
+    def note_undo(self) -> None:
+        """A block without a savepoint has rolled the whole transaction back. The program must learn of that."""
+        self.note_rollback()
+
     def open_permission(self, awaited: bool) -> Permission:
         """Return the permission of watch_end(), which now exists."""
         refuse_join()
@@ -209,9 +211,9 @@ class Database(ABC):
     def attempt(self, sql: str, parameters: Row) -> Any:
         """Run a lock or a join's guard. Its refusal leaves the transaction usable."""
 
-    def second_connection(self) -> AbstractContextManager[Any]:
-        """Open a connection with the same settings. It does not wait for the pool, which joins may have emptied."""
-        refuse_join()
+    def driver_row(self) -> Callable[[str], Row | None]:
+        """Return a function that runs a statement past the framework, also just after the transaction's end."""
+        raise NotImplementedError
 
     def send(self, sql: str, parameters: Row) -> Any:
         """Like execute(), for a statement whose rows are of no use."""
@@ -264,7 +266,7 @@ class Database(ABC):
 
     @abstractmethod
     def savepoint(self) -> Any:
-        """Like transaction(), inside an open one."""
+        """Like transaction(), inside an open one. If MariaDB refuses it, the block's driver `lacks_savepoint`."""
 
     @abstractmethod
     def is_idle(self, may_ask: bool) -> Any:
@@ -281,6 +283,6 @@ class Database(ABC):
     def execute_alone(self, sql: str) -> Any:
         """Run a statement outside of any transaction."""
 
-    def query_catalog(self, sql: str) -> Any:
-        """Return a query's row. If that begins a transaction, the next execute_alone() ends it."""
-        return self.execute(sql)
+    def one_connection(self) -> AbstractContextManager[object]:
+        """Surround the calls of execute_alone(), and the queries before them."""
+        return nullcontext()

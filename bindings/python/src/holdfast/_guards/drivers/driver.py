@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 
 from ..._errors import TransactionError
-from ..refusals import refuse_autocommit
+from ..refusals import forbids_savepoints, refuse_autocommit
 from ..support.replacing import Around
 from .attempt import attempt
 from .database import Database, Row, first_row, savepoint_statements, undoing
@@ -47,7 +47,15 @@ class Driver(DriverState, Database):
     @contextmanager
     def savepoint(self) -> Iterator[None]:
         begin, undo, release = savepoint_statements()
-        self.execute(begin)
+        try:
+            self.execute(begin)
+        except Exception as error:
+            self.lacks_savepoint = forbids_savepoints(error)
+            if not self.lacks_savepoint:
+                raise
+        if self.lacks_savepoint:
+            yield from self.watching()
+            return
         try:
             yield from self.watching()
         except BaseException as error:

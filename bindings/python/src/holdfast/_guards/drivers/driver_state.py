@@ -7,7 +7,7 @@ from abc import ABC, abstractmethod
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from typing import Any
 
-from ..refusals import refuse_early_end
+from ..refusals import refuse_cut, refuse_early_end
 from ..sql.statements import ENDS
 from ..state.ended_early import refuse_mysql_commit
 from ..state.permission import Permission
@@ -27,6 +27,8 @@ class DriverState(ABC):
     admitted = 0  # counts the calls of admit()
     depth = 0  # on MySQL: the open blocks of the connection, down to the one that this object watches
     has_permission = False  # whether MySQL's session may still be allowed to write to protected tables
+    lacks_savepoint = False  # on MariaDB: whether only a whole rollback can undo the watched block
+    has_written = False  # on MySQL: whether the watched block has sent a statement that may have written
     permission: Permission | None = None  # on MySQL: of the locks that a bare driver has taken in the watched block
 
     def __init__(self, connection: Any) -> None:
@@ -45,13 +47,19 @@ class DriverState(ABC):
     def can_commit(self) -> bool:
         return True
 
+    def is_cut(self) -> bool:
+        """Return whether the connection is known to have ended, but not by the program's close()."""
+        return False
+
     def end_block(self) -> None:
+        if self.is_cut():
+            refuse_cut()
         if not self.can_commit():
             refuse_early_end()
 
-    def refuse_if_failed(self) -> Any:
+    def refuse_if_failed(self) -> None:
         """Raise if PostgreSQL has failed the transaction. It would answer COMMIT with a silent rollback."""
-        return None
+        return
 
     def revoke_permission(self) -> Any:
         """Call this after the watch, which may refuse all statements. If it fails, it closes the connection."""

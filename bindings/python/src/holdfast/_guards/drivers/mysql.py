@@ -4,15 +4,16 @@
 from __future__ import annotations
 
 import functools
+import re
 import sys
 from abc import abstractmethod
 from collections.abc import Callable
 from contextlib import suppress
 from typing import Any, NoReturn
 
-from ..refusals import ROLLED_BACK, refuse_early_end
-from ..sql.mysql_tags import is_clean_up
-from ..sql.statements import MYSQL_ENDS, statement
+from ..refusals import ROLLED_BACK, refuse_cut, refuse_early_end
+from ..sql.mysql_tags import CLEAR, is_clean_up
+from ..sql.statements import MYSQL_ENDS, start_of
 from ..state.ended_early import refuse_mysql_commit
 from ..state.permission import Line
 from ..state.uncommitted import Ends
@@ -23,11 +24,13 @@ from .database import Database, Row
 from .driver import Driver
 from .driver_state import DriverState
 
+_READS = re.compile(r"\s*(SELECT|SHOW|DO|GET|CALL holdfast_)", re.I)
+
 
 class MySQLState(DriverState):
     dialect = "mysql"
     _package: str
-    _has_ended = False
+    _has_ended = _is_cut = False
     _DISCONNECTED = ((2006,), (2013,))
     _ENDS_TRANSACTION = MYSQL_ENDS
     _END_METHODS = Ends(
@@ -59,15 +62,23 @@ class MySQLState(DriverState):
         self.depth = vars(self.connection).get("_holdfast_depth", 0) + 1
         yield from replacing(self.connection, {**methods, "_holdfast_depth": self.depth})
         if self._has_ended:
-            refuse_early_end()
+            self._end()
 
     def _end(self, *_: object) -> NoReturn:
         self._has_ended = True
+        if self._is_cut:
+            refuse_cut()
         refuse_early_end()
+
+    def is_cut(self) -> bool:
+        return self._is_cut
+
+    def is_open(self) -> bool:
+        return bool(self.connection.open)
 
     def line(self) -> Line:
         assert isinstance(self, Database)
-        return Line(self.execute, self._close_after, self.note_rollback, is_bare=True)
+        return Line(self.execute, self._close_after, self.note_rollback)
 
     def _close_after(self, error: BaseException) -> None:
         """A lost connection is left alone, because the application's close() would then raise."""
@@ -82,11 +93,14 @@ class MySQLState(DriverState):
     async def _admit_query(self, sql: str | bytes) -> None:
         if (self._has_ended and not is_clean_up(sql)) or self._is_end(sql):
             self._end()
+        if self.lacks_savepoint and not _READS.match(start_of(sql)):
+            self.has_written = True
         if self.permission and (step := self.permission.note(sql)):
             await step(self.line())
 
-    def _note_error(self, error: Exception) -> None:
-        self._has_ended |= error.args[:1] in (*ROLLED_BACK, *self._DISCONNECTED)
+    def note_error(self, error: Exception) -> None:
+        self._is_cut |= error.args[:1] in self._DISCONNECTED
+        self._has_ended |= self._is_cut or error.args[:1] in ROLLED_BACK
 
     @abstractmethod
     def _query(self, send: Callable[..., Any], sql: str | bytes, *args: object, **kwargs: object) -> object: ...
@@ -109,7 +123,7 @@ class _MySQL(MySQLState, Driver):
     def revoke_permission(self) -> None:
         if self.has_permission:
             try:
-                self.execute(statement("mysql", "clear", None))
+                self.execute(CLEAR)
             except Exception as error:
                 self._close_after(error)
             self.has_permission = False
@@ -122,7 +136,7 @@ class _MySQL(MySQLState, Driver):
         try:
             return send(sql, *args, **kwargs)
         except Exception as error:
-            self._note_error(error)
+            self.note_error(error)
             raise
 
     def _ping(self, reconnect: bool = False) -> None:
@@ -184,7 +198,7 @@ class _AsyncMySQL(MySQLState, AsyncDriver):
     async def revoke_permission(self) -> None:
         if self.has_permission:
             try:
-                await self.execute(statement("mysql", "clear", None))
+                await self.execute(CLEAR)
             except BaseException as error:
                 self._close_after(error)
                 if not isinstance(error, Exception):
@@ -203,7 +217,7 @@ class _AsyncMySQL(MySQLState, AsyncDriver):
         try:
             return await send(sql, *args, **kwargs)
         except Exception as error:
-            self._note_error(error)
+            self.note_error(error)
             raise
 
     async def _ping(self, reconnect: bool = False) -> None:
@@ -213,6 +227,12 @@ class _AsyncMySQL(MySQLState, AsyncDriver):
 class Aiomysql(_AsyncMySQL):
     _package = "aiomysql"
 
+    def is_open(self) -> bool:
+        return not self.connection.closed
+
 
 class Asyncmy(_AsyncMySQL):
     _package = "asyncmy"
+
+    def is_open(self) -> bool:
+        return bool(self.connection.connected)

@@ -4,13 +4,12 @@
 from __future__ import annotations
 
 import sys
-from abc import abstractmethod
 from collections.abc import AsyncIterator, Iterator
 from contextlib import AbstractContextManager, asynccontextmanager, contextmanager, suppress
 from typing import Any
 
 from ..._errors import TransactionError
-from ..refusals import refuse_closed, refuse_early_end, refuse_failed, refuse_other_task, refusing_failed
+from ..refusals import refuse_cut, refuse_early_end, refuse_failed, refuse_other_task
 from ..state.uncommitted import Ends
 from ..support.replacing import Around
 from .async_driver import AsyncDriver, first_row_async
@@ -36,15 +35,13 @@ class PostgreSQLState(DriverState):
 
     def can_commit(self) -> bool:
         """After an error, the server would answer COMMIT with a silent rollback."""
-        return self._status() == self._IN_TRANSACTION
+        return not self.connection.closed and self._status() == self._IN_TRANSACTION
 
     def refuse_if_failed(self) -> None:
-        if self._is_broken() or (not self.connection.closed and self._status() == self._FAILED):
+        if self.is_cut():
+            refuse_cut()
+        if not self.connection.closed and self._status() == self._FAILED:
             refuse_failed()
-
-    @abstractmethod
-    def _is_broken(self) -> bool:
-        """Return whether the connection has ended, but not by the program's close()."""
 
 
 class _PostgreSQL(PostgreSQLState, Driver):
@@ -80,7 +77,7 @@ class PsycopgState(PostgreSQLState):
     def _status(self) -> int:
         return int(self.connection.pgconn.transaction_status)
 
-    def _is_broken(self) -> bool:
+    def is_cut(self) -> bool:
         return bool(self.connection.broken)
 
     def takes_scripts(self) -> bool:
@@ -138,7 +135,7 @@ class Psycopg2(_PostgreSQL):
     def in_transaction(self) -> bool:
         return not self._has_no_transaction() or self._awaits_begin()
 
-    def _is_broken(self) -> bool:
+    def is_cut(self) -> bool:
         return bool(self.connection.closed == 2)
 
     def _awaits_begin(self) -> bool:
@@ -195,7 +192,6 @@ class Psycopg2(_PostgreSQL):
 
 class Asyncpg(AsyncDriver):
     dialect, placeholder = "postgresql", None
-    hides_failure = True
 
     async def is_idle(self, may_ask: bool) -> bool:
         return not self.can_commit()
@@ -209,18 +205,9 @@ class Asyncpg(AsyncDriver):
     def hearing(self, listener: Listener) -> AbstractContextManager[None]:
         return AsyncpgNotices(self.connection, listener)
 
-    def end_block(self) -> None:
-        if self.connection.is_closed():  # this driver notices that between two statements
-            refuse_closed()
-        super().end_block()
-
-    async def refuse_if_failed(self) -> None:
-        if self.connection.is_closed():
-            refuse_failed()
-        if self.can_commit():
-            # asyncpg refuses a second statement at a time. The one that is still running reports a failure itself.
-            with suppress(sys.modules["asyncpg"].InterfaceError), refusing_failed():
-                await self.connection.execute("SELECT 1")
+    def is_cut(self) -> bool:
+        """This driver notices a cut between two statements, and does not tell it from the program's close()."""
+        return bool(self.connection.is_closed())
 
     @asynccontextmanager
     async def _transaction(self) -> AsyncIterator[None]:

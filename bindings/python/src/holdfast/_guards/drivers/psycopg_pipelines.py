@@ -11,7 +11,7 @@ import sys
 from collections.abc import Generator
 from typing import Any
 
-from ..doubt import judge_commit
+from ..doubt import raise_if_in_doubt
 from ..refusals import refuse_early_end
 from ..support.replacing import Around
 from .database import Database, Row
@@ -85,7 +85,7 @@ class _Pipelined(Psycopg):
         try:
             row = self._run((sql, parameters), ("COMMIT", ()))
         except BaseException as error:
-            judge_commit(error)
+            raise_if_in_doubt(error)
             raise
         self._has_committed = True
         return row

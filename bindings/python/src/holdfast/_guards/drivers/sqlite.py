@@ -29,7 +29,10 @@ class SQLiteState(DriverState):
         return not self.connection.in_transaction and (self.connection.isolation_level is None or self._mode() is True)
 
     def can_commit(self) -> bool:
-        return bool(self.connection.in_transaction)
+        try:
+            return bool(self.connection.in_transaction)
+        except (sys.modules["sqlite3"].ProgrammingError, ValueError):  # the two drivers' errors after close()
+            return False
 
     def admit(self, sql: object) -> None:
         super().admit(sql)

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import AbstractContextManager, ExitStack, closing, contextmanager, suppress
+from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
 from typing import Any, NoReturn
 
 from ..._errors import TransactionError, Unsupported
@@ -17,7 +17,7 @@ from ..drivers.attempt import attempt
 from ..drivers.database import Database, Row, first_row, undoing
 from ..drivers.driver import Driver
 from ..drivers.lookup import driver_class
-from ..refusals import is_conflict, refuse_early_end
+from ..refusals import forbids_savepoints, is_conflict, refuse_early_end
 from ..state.ended_early import refuse_lost, refuse_silent_rollback
 from ..state.joins import Joins
 from ..state.permission import Line, Permission
@@ -62,6 +62,8 @@ def _end_after(joins: Joins, journal: list[object], name: str, method: Callable[
         permission_hooks.leave_in_django(connection, commits=False)
     outcome = method()
     _end_if_over(joins, journal)
+    if is_end and name in _ENDS:
+        joins.look()
     if is_end and joins.hides_rollback and sys.exc_info()[1] in (None, joins.handled):
         refuse_lost()
     return outcome
@@ -80,7 +82,6 @@ class Django(Database):
         self._connection = connection
         self.identity = id(connection)
         self.dialect = connection.vendor
-        self.server = id(connection.settings_dict)  # the connections of all threads share it
 
     def driver(self) -> Driver:
         self._connection.ensure_connection()
@@ -115,9 +116,9 @@ class Django(Database):
             refuse_silent_rollback(self._connection)
 
     def end_block(self) -> None:
+        self._block_driver.end_block()
         if self._connection.needs_rollback:  # atomic() would roll back without an exception
             refuse_early_end()
-        self.driver().end_block()
 
     def transaction(self) -> AbstractContextManager[None]:
         return self._atomic(durable=True)
@@ -136,7 +137,12 @@ class Django(Database):
             return execute(sql, *arguments)
 
         with ExitStack() as block:
-            block.enter_context(atomic(self._connection.alias, durable=durable))
+            try:
+                block.enter_context(atomic(self._connection.alias, durable=durable))
+            except Exception as error:
+                driver.lacks_savepoint = forbids_savepoints(error)
+                if not driver.lacks_savepoint:
+                    raise
             block.callback(self.watch_escapes())
             block.callback(replica_reads.watch(self._connection))
             query_caches.pass_by(self._connection)
@@ -171,8 +177,8 @@ class Django(Database):
     def _has_survived(self, driver: Driver, error: Exception) -> bool:
         return not is_conflict(error) if self.dialect == "mysql" else driver.can_commit()
 
-    def second_connection(self) -> AbstractContextManager[Any]:
-        return closing(self._connection.copy())
+    def driver_row(self) -> Callable[[str], Row | None]:
+        return self.driver().execute
 
     def execute_alone(self, sql: str) -> None:
         self.execute(sql)
@@ -227,6 +233,13 @@ class Django(Database):
     def note_rollback(self) -> None:
         permission_hooks.lose_in_django(self._connection)
         self.refuse_commit()
+
+    def note_undo(self) -> None:
+        self._connection.needs_rollback = True
+        if self._connection.in_atomic_block and self._connection.commit_on_exit:
+            refuse_silent_rollback(self._connection)
+        else:
+            self._block_driver.note_rollback()
 
     def open_permission(self, awaited: bool) -> Permission:
         joins = self.watch_end(awaited)

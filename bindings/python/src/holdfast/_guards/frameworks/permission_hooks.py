@@ -15,7 +15,7 @@ from typing import Any
 from ..._errors import TransactionError
 from ..drivers.database import Row, first_row
 from ..drivers.lookup import driver_class
-from ..drivers.mysql_watch import RawWatch
+from ..drivers.watches import RawWatch
 from ..sql.mysql_tags import NOTHING
 from ..state.ended_early import refuse_lost, refuse_sqlalchemy_commit
 from ..state.joins import Joins
@@ -55,7 +55,7 @@ def watch_raw(
 ) -> Callable[[], None]:
     """Watch what the program sends to MySQL past its framework, until the returned function is called."""
     weak = weakref.ref(connection)  # the pool keeps the raw connection, which must not keep a dropped session
-    watch = RawWatch(driver, permission, driver.line()._replace(lose=lambda: lose(weak()), is_bare=False), is_async)
+    watch = RawWatch(driver, permission, driver.line()._replace(lose=lambda: lose(weak())), is_async)
     watch.start()
     return watch.stop
 

@@ -16,11 +16,11 @@ from ..checks import escapes, saves, session_routing
 from ..checks.unflushed import covering_sessions, sessions_of
 from ..drivers.async_driver import AsyncDriver
 from ..drivers.attempt import attempt
-from ..drivers.database import Database, Row, undoing
+from ..drivers.database import Database, Row, first_row, undoing
 from ..drivers.driver import Driver
 from ..drivers.driver_state import LATE_STATEMENTS_MAX, DriverState
 from ..drivers.lookup import async_driver_class, driver_class
-from ..refusals import is_aborted, is_conflict, refuse_early_end, refuse_other_task, refusing_failed
+from ..refusals import forbids_savepoints, is_aborted, is_conflict, refuse_early_end, refuse_other_task, refusing_failed
 from ..state.ended_early import refuse_sqlalchemy_commit
 from ..state.joins import Joins, replacing_ends
 from ..state.permission import Line, Permission
@@ -83,7 +83,9 @@ def _leave_before(joins: Joins, name: str, method: Callable[[], object]) -> obje
         permission_hooks.leave_in_sqlalchemy(joins.connection(), commits=False)
     else:
         _prove(joins, name)
-    return method()
+    outcome = method()
+    joins.look()
+    return outcome
 
 
 def _end_now(joins: Joins, _journal: object) -> None:
@@ -191,10 +193,9 @@ class SQLAlchemyConnection(Database):
         self.identity = id(source)
         bind = self._bind()
         dialect, self.pool = bind.dialect, bind.engine.pool
-        self.server = self.pool
         self.dialect = dialect.name.replace("mariadb", "mysql")
         self.is_async = dialect.is_async
-        self.hides_failure = self._is_asyncpg = dialect.driver == "asyncpg"
+        self._is_asyncpg = dialect.driver == "asyncpg"
         self.placeholder = "?" if self.dialect == "sqlite" else None if "numeric" in dialect.paramstyle else "%s"
 
     def _bind(self) -> Any:
@@ -262,8 +263,26 @@ class SQLAlchemyConnection(Database):
     def _around_savepoint(self) -> AbstractContextManager[None]:
         return covering_sessions(self._source)
 
+    def _begin_nested(self) -> Any:
+        """Return None if MariaDB refuses the savepoint."""
+        savepoint = None
+        try:
+            savepoint = self._source.begin_nested()
+            self._connection()
+        except BaseException as error:
+            if savepoint:
+                savepoint.close()
+            if not forbids_savepoints(error):
+                raise
+            return None
+        return savepoint
+
     def _savepoint(self, driver: DriverState) -> Around:
-        savepoint = self._source.begin_nested()
+        savepoint = self._begin_nested()
+        if not savepoint:
+            driver.lacks_savepoint = True
+            yield from self._watching(self._source.get_nested_transaction() or self._source.get_transaction(), driver)
+            return
         try:
             yield from self._watching(savepoint, driver)
             with self._skipping_hooks():
@@ -331,26 +350,15 @@ class SQLAlchemyConnection(Database):
                 refuse_sqlalchemy_commit(connection)
             raise
 
-    @contextmanager
-    def second_connection(self) -> Iterator[Any]:
-        from sqlalchemy.pool import StaticPool
-
-        if isinstance(self.pool, StaticPool):  # its creator may return the caller's own connection
-            raise TransactionError("a StaticPool has only one connection")
-        pool = self.pool.recreate()
-        try:
-            with closing(pool.connect()) as connection:
-                yield connection
-        finally:
-            pool.dispose()
+    def driver_row(self) -> Callable[[str], Row | None]:
+        connection = self._connection().connection.dbapi_connection
+        return lambda sql: first_row(connection.cursor(), sql, ())
 
     def execute_alone(self, sql: str) -> None:
-        with self._source.begin():
-            _wait_for(self.driver().execute_alone(sql))
+        _wait_for(self.driver().execute_alone(sql))
 
-    def query_catalog(self, sql: str) -> Row | None:
-        with self._source.begin():
-            return self.execute(sql)
+    def one_connection(self) -> AbstractContextManager[object]:
+        return closing(self._source.begin())
 
     def begin_join(self, strict: bool) -> None:
         """SQLAlchemy begins a transaction by itself."""
@@ -432,7 +440,7 @@ class SQLAlchemyConnection(Database):
         return permission_hooks.sqlalchemy_line(self._connection())
 
     def refuse_if_failed(self) -> None:
-        if self.hides_failure:
+        if self._is_asyncpg:
             with refusing_failed():
                 self.line().execute("SELECT 1")
         else:

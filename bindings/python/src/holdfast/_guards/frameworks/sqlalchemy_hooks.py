@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from typing import Any
 
-from ..refusals import is_aborted, is_missing_savepoint, refuse_early_end
+from ..refusals import forbids_savepoints, is_aborted, is_missing_savepoint, refuse_early_end
 
 _FLUSHES_MAX = 100  # as in SQLAlchemy's commit, which reports a hook that changes objects without end
 
@@ -37,11 +37,22 @@ def checking_connection_hooks(connection: Any) -> AbstractContextManager[None]:
     return _intercepting(dispatch, event, _run_checked) if getattr(dispatch, event) else nullcontext()
 
 
-def _run_checked(listeners: Callable[..., None], connection: Any, *arguments: object) -> None:
+def _set_savepoint(connection: Any) -> bool:
     try:
         connection.exec_driver_sql("SAVEPOINT holdfast_hooks").close()
+    except Exception as error:
+        if not forbids_savepoints(error):
+            raise
+        return False
+    return True
+
+
+def _run_checked(listeners: Callable[..., None], connection: Any, *arguments: object) -> None:
+    try:
+        has_savepoint = _set_savepoint(connection)
         listeners(connection, *arguments)
-        connection.exec_driver_sql("RELEASE SAVEPOINT holdfast_hooks").close()
+        if has_savepoint:
+            connection.exec_driver_sql("RELEASE SAVEPOINT holdfast_hooks").close()
     except Exception as error:
         if not connection.invalidated and not hasattr(connection.get_transaction(), "xid"):
             connection.dialect.do_rollback(connection.connection)  # SQLAlchemy sends none after a failed commit

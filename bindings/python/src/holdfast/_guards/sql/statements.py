@@ -24,26 +24,15 @@ _TEXT = {
     "postgresql": "convert_from(decode({}, 'hex'), 'UTF8')",
     "mysql": "CONVERT(UNHEX(CONVERT({} USING ascii)) USING utf8mb4)",
 }
-_BYTES = {"postgresql": "decode({}, 'hex')", "mysql": "UNHEX(CONVERT({} USING ascii))"}
 # Without a limit in milliseconds, the session's own timeout applies. PostgreSQL's 0 means for ever.
 _WAIT = {
     "postgresql": "coalesce({}::bigint, "
     "nullif(1000 * extract(epoch FROM current_setting('lock_timeout')::interval), 0)::bigint, 2147483647)",
     "mysql": "COALESCE({}, 1000 * @@innodb_lock_wait_timeout)",
 }
-# A join may yield only if its transaction survives a timeout.
-_YIELDS = {"mysql": "{} AND NOT @@innodb_rollback_on_timeout"}
 
 # By statement and position: the expression that a server evaluates in place of a parameter.
-_EXPRESSIONS = {
-    "try_once": {0: _TEXT},
-    "mark": {0: _TEXT},
-    "complete": {0: _TEXT, 1: _BYTES},
-    "join_v2": {2: _YIELDS},
-    "open": {5: _WAIT},
-    "begin": {5: _WAIT},
-    "begin_v2": {5: _WAIT},
-}
+_EXPRESSIONS = {"mark": {0: _TEXT}, "open": {5: _WAIT}, "begin": {5: _WAIT}}
 
 
 @functools.cache
@@ -58,7 +47,7 @@ def statement(dialect: str, name: str, placeholder: str | None) -> str:
 
 
 def parameters_of(dialect: str, name: str, values: Sequence[object]) -> tuple[object, ...]:
-    """Turn the keys and results among these values into the digits that statement() expects."""
+    """Turn the keys among these values into the digits that statement() expects."""
     parameters = list(values)
     for position, expression in _EXPRESSIONS.get(name, {}).items():
         value = parameters[position]

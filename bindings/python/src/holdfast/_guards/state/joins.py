@@ -46,6 +46,7 @@ class Joins:
         self.holds: list[Any] = []
         self.joined_at: dict[str, int] = {}  # in Django, by stamp
         self.at_end: list[Callable[[], None]] = []
+        self.looks: list[Callable[[], None]] = []  # of take-over. They follow the transaction, on its connection
         self.peers: list[Iterable[Any]] = []  # of each session that has joined: a live view of its connections
         self.connection = weakref.ref(connection, partial(_on_collection, id(self), self.holds))
         _open[id(self)] = self.connection
@@ -62,6 +63,10 @@ class Joins:
     @staticmethod
     def of(connection: object) -> Joins | None:
         return vars(connection).get(_ATTRIBUTE)
+
+    def look(self) -> None:
+        while self.looks:
+            self.looks.pop(0)()
 
     def pass_to(self, heir: Joins) -> None:
         heir.holds += self.holds

@@ -16,8 +16,8 @@ from itertools import count
 from typing import Any, NamedTuple
 
 from ..._native import steady_ns
-from ..refusals import ends_mysql_transaction, has_left, has_work_ended_transaction, raise_if_lock_lost
-from ..sql import mysql_tags
+from ..refusals import ends_mysql_transaction, is_failed_proof, raise_if_lock_lost
+from ..sql.mysql_tags import BEFORE_COMMIT, CLEAR, NO_PROOF, end_work
 from ..sql.statements import BLANKS, ENDS, MYSQL_ENDS, start_of
 from ..support.blocking import awaiting
 from ..support.first_time import is_first_time
@@ -40,7 +40,6 @@ class Line(NamedTuple):
     execute: Callable[[str], Any]
     close: Callable[[BaseException], object]  # after this error, the permission can end in no other way
     lose: Callable[[], object]  # the transaction has lost its locks, so what follows must not commit
-    is_bare: bool = False
     call: Callable[..., Awaitable[Any]] = awaiting
 
 
@@ -50,8 +49,13 @@ class Entry:
     is_confirmed = False
     digests: Collection[str] = ()  # of its transaction locks
 
-    def __init__(self, tag: mysql_tags.Tag | None, permits: Collection[str]) -> None:
+    def __init__(self, tag: str | None, permits: Collection[str]) -> None:
         self.tag, self.permits, self.position = tag, permits, next(_positions)
+
+
+def is_commit(sql: str) -> bool:
+    """Return whether MySQL commits at this statement."""
+    return bool((MYSQL_ENDS.match(sql) or _MAINTENANCE.match(sql)) and not ROLLBACK.match(sql))
 
 
 Step = Callable[[Line], Coroutine[Any, Any, None]]
@@ -60,9 +64,8 @@ Step = Callable[[Line], Coroutine[Any, Any, None]]
 class Permission:
     """The locks that a transaction has taken. On MySQL, they permit its writes to protected tables."""
 
-    is_lost = False  # whether MySQL has rolled back under a lock
+    is_lost = False  # whether the transaction has been rolled back under a lock
     is_leaving = False  # the statements are then Holdfast's own
-    removals = 0  # while this count stays, no lock has ended
 
     def __init__(self, dialect: str) -> None:
         self.entries: list[Entry] = []
@@ -85,7 +88,6 @@ class Permission:
     def drop_tags(self) -> None:
         """The server has overwritten the variable."""
         self.permitted.clear()
-        self.removals += 1
         for entry in self.entries:
             entry.tag = None
 
@@ -102,13 +104,20 @@ class Permission:
             if is_rollback:
                 position = self._savepoints.get(name, -1)
                 undone = [entry for entry in self.entries if entry.position > position]
-                return partial(self.leave, entries=undone, proves=not sees_errors)
+                return partial(self.leave, entries=undone, proves=NO_PROOF if sees_errors else BEFORE_COMMIT)
             self._savepoints[name] = next(_positions)
-        elif self._is_mysql and (MYSQL_ENDS.match(text) or _MAINTENANCE.match(text)):
+        elif self._is_mysql and is_commit(text):
             self._savepoints.clear()
             self._warn_of_implicit_commit(text)
-            return partial(self.end, commits=not ROLLBACK.match(text))
+            return partial(self.end, commits=True)
+        elif self._is_mysql and self.entries and ROLLBACK.match(text):
+            return self._end_at_rollback
         return None
+
+    async def _end_at_rollback(self, line: Line) -> None:
+        """The owner of the transaction has not sent this rollback, and would report the lost work as a success."""
+        await self.end(line, commits=False)
+        self._lose(line)
 
     def _warn_of_implicit_commit(self, sql: str) -> None:
         if self.entries and not ENDS.match(sql) and is_first_time(_warned, "implicit commit"):
@@ -133,57 +142,47 @@ class Permission:
         found = _SAVEPOINT.match(start_of(sql)) if self.is_lost else None
         return bool(found and found[1] and found[2].lower() not in self._savepoints)
 
-    async def leave(self, line: Line, entries: Sequence[Entry], proves: bool) -> None:
+    async def leave(self, line: Line, entries: Sequence[Entry], proves: int) -> None:
         """End these entries. If this `proves`, it raises unless the transaction has kept their locks."""
         tagged = sorted((entry for entry in entries if entry.tag), key=lambda entry: not entry.is_confirmed)
-        leaving = [entry.tag for entry in tagged if entry.tag]
-        send = partial(mysql_tags.leave, partial(line.call, line.execute), leaving)
         try:
             self.is_leaving = True
-            if leaving:
-                await send(proves and tagged[0].is_confirmed)
+            if tags := [entry.tag for entry in tagged if entry.tag]:
+                await line.call(line.execute, end_work(tags, proves if tagged[0].is_confirmed else NO_PROOF))
         except BaseException as error:
-            if not has_left(error):
-                await _leave_or_close(line, send, error)
-            self._judge(line, error)
+            if not is_failed_proof(error):
+                await _clear_or_close(line, error)
+            if proves or ends_mysql_transaction(error):
+                self._lose(line)
+            raise_if_lock_lost(error)
+            raise
         finally:
             self.is_leaving = False
             self._remove(entries)
 
     async def abandon(self, line: Line, entries: Sequence[Entry]) -> None:
-        """Like leave(), after the work has failed. If this fails too, the transaction cannot commit."""
+        """Like leave(), after the work has failed. The error of the work comes first."""
         with suppress(Exception):
-            await self.leave(line, entries, proves=False)
+            await self.leave(line, entries, NO_PROOF)
 
     async def end(self, line: Line, commits: bool) -> None:
         """Call this before the transaction ends."""
-        await (self.leave(line, self.entries, proves=True) if commits else self.abandon(line, self.entries))
-
-    def _judge(self, line: Line, error: BaseException) -> None:
-        if line.is_bare and has_work_ended_transaction(error):
-            if is_first_time(_warned, "ended"):
-                log.warning("the work of lock_in() seems to have ended its transaction, so its lock has no proof")
-            return
-        if has_left(error) or ends_mysql_transaction(error):
-            self._lose(line)
-            raise_if_lock_lost(error)
-        raise error
+        await (self.leave(line, self.entries, BEFORE_COMMIT) if commits else self.abandon(line, self.entries))
 
     def _remove(self, entries: Sequence[Entry]) -> None:
         if gone := set(entries):
-            self.removals += 1
             self.digests, self.permitted = set(), set()
             self.entries = [entry for entry in self.entries if entry not in gone]
             for entry in self.entries:
                 self._count(entry)
 
 
-async def _leave_or_close(line: Line, send: Callable[[bool], Awaitable[None]], error: BaseException) -> None:
+async def _clear_or_close(line: Line, error: BaseException) -> None:
     """Galera reports a rollback in place of running a statement. A cancellation leaves the driver in no known state."""
     try:
         if not isinstance(error, (Exception, KeyboardInterrupt)):
             raise error
-        await send(False)
+        await line.call(line.execute, CLEAR)
     except BaseException as failure:
         with suppress(Exception):
             await line.call(line.close, failure)

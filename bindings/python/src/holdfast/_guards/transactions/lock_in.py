@@ -4,43 +4,56 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from contextlib import AbstractContextManager, nullcontext
-from functools import partial
+from contextlib import suppress
 from typing import Any, NoReturn
 
-from ..._claims import log
 from ..._errors import Busy, Error, SerializationFailure
 from ..._options import decode_name
 from .. import take_over
 from ..drivers.driver_state import DriverState
 from ..drivers.mysql import MySQLState
-from ..drivers.mysql_watch import Watch
-from ..refusals import is_conflict, is_outdated, is_timeout, raise_if_refusal, refuse_autocommit, schema_error, text_of
-from ..sql.mysql_tags import Tag
+from ..drivers.watches import CommitWatch, Watch
+from ..refusals import (
+    is_aborted,
+    is_conflict,
+    is_failed_proof,
+    is_missing_savepoint,
+    is_outdated,
+    is_timeout,
+    raise_if_refusal,
+    raise_if_schema_error,
+    refuse_autocommit,
+    refuse_cut,
+    refuse_failed,
+    refuse_unproved,
+    schema_error,
+    text_of,
+)
+from ..sql.mysql_tags import AFTER_WORK, BEFORE_COMMIT, NO_PROOF, begin_work, new_tag
 from ..sql.statements import statement
-from ..state.ended_early import refuse_lost
 from ..state.permission import Entry, Line, Permission
-from ..take_over import second_connection, watcher
 from .outcomes import count_refusal
-from .steps import Flow, digest_in
+from .steps import LOOKS_LATER, Flow, digest_in
 
 _NAMES_SHOWN = 5
 _NEEDS_CONNECT = "take-over is on, but needs a second connection: pass connect=, a function that opens one"
+_SLOW_CONNECT = "take-over is on, and looks for a silent holder once connect= gives its connection, so try again"
+_SQLITE_SAVEPOINT = "SAVEPOINT holdfast_lock"  # it ends with the transaction. Any block may release that of another
 
 
 class Locking:
     """One call of lock_in()."""
 
     _has_begun = False  # whether this call has begun the transaction
-    _has_locked = False  # at the call, before its with statement
-    _is_counted = False  # the with statement sends the lock again, which is no further wait
-    _is_asked_for = False  # whether the wait has ended while take-over is on
-    _wait: watcher.Wait | None = None  # on MySQL
-    _watch: Watch | None = None  # on MySQL, for the block of a bare driver
+    _is_cancelled = False  # whether it has rolled that transaction back
+    _is_counted = False  # a late with statement sends the lock again, which is no further wait
+    _obstacle: str | None = None  # why take-over on MySQL has ended no holder
+    _watch: Watch | None = None  # for the block of a bare driver on MySQL
+    _commit_watch: CommitWatch | None = None  # for that block elsewhere
+    _tag: str | None = None  # of that block on PostgreSQL
     _permission: Permission | None = None
     _entry: Entry | None = None  # in that permission
     _line: Line
-    _removals = -1  # the permission's count when this call got its lock
 
     def __init__(self, flow: Flow, names: Sequence[bytes], connect: Callable[[], Any] | None) -> None:
         from hashlib import sha256
@@ -48,7 +61,6 @@ class Locking:
         self._flow, self._database, self._names, self._connect = flow, flow.database, names, connect
         self._is_bare = isinstance(flow.database, DriverState)
         self._digests = sorted({sha256(name).hexdigest()[:32] for name in names})
-        self._argument = "#holdfast-digests:" + ",".join(self._digests)
 
     @property
     def name(self) -> str:
@@ -57,30 +69,66 @@ class Locking:
 
     async def take(self, for_block: bool) -> None:
         """The caller must call leave() after an exception, and after the block if `for_block`."""
-        flow = self._flow
-        if not await self._still_has_lock():
-            await self._lock(for_block)
-            self._has_locked, self._has_begun = True, False
-            await flow.call(self._database.load_under_lock, flow.objects, self._digests)
+        flow, database = self._flow, self._database
+        needs_proof = for_block and self._is_bare and not await flow.call(self._outermost_block)
+        self._tag = new_tag() if needs_proof else None
+        await self._lock(for_block)
+        await flow.call(database.load_under_lock, flow.objects, self._digests)
         if for_block and self._watch:
             self._watch.open_block(self)
+        elif needs_proof:
+            if database.dialect == "sqlite":
+                await flow.execute(_SQLITE_SAVEPOINT)
+            self._commit_watch = CommitWatch(database.driver().connection)
+            self._commit_watch.open_block()
 
     @property
     def may_send_at_end(self) -> bool:
-        return bool(self._watch or self._pending() or (self._is_bare and self._database.hides_failure))
+        return bool(self._watch or self._commit_watch or self._pending())
 
     async def leave(self, has_succeeded: bool = False) -> None:
         """A framework or an enclosing block of Holdfast proves the lock at its own end."""
+        if self._commit_watch:
+            self._commit_watch.close_block()
+            self._commit_watch = None
+            return await (self._prove() if has_succeeded else self._drop_proof())
         permission, watch = self._permission, self._watch
         entries = watch.close_block(self, self._entry) if watch else self._pending()
-        if permission and not has_succeeded:
+        if permission and watch and has_succeeded:
+            try:
+                watch.refuse_if_lost(self._entry)
+            except Error:
+                await permission.abandon(self._line, entries)
+                raise
+            await permission.leave(self._line, entries, AFTER_WORK if len(entries) == 1 else BEFORE_COMMIT)
+        elif permission:
             await permission.abandon(self._line, entries)
-        elif permission and watch:
-            await permission.leave(self._line, entries, proves=not permission.is_lost)
-            if permission.is_lost:
-                refuse_lost()
-        elif has_succeeded and isinstance(self._database, DriverState):
-            await self._flow.call(self._database.refuse_if_failed)
+
+    async def _prove(self) -> None:
+        """For a bare driver on PostgreSQL or SQLite."""
+        database, driver = self._database, self._database.driver()
+        if driver.is_cut():
+            refuse_cut()
+        driver.refuse_if_failed()
+        if not driver.can_commit():  # a statement would begin the next transaction
+            refuse_unproved()
+        try:
+            if database.dialect == "sqlite":
+                await self._flow.execute(f"RELEASE {_SQLITE_SAVEPOINT}")
+            else:
+                await self._flow.execute(statement(database.dialect, "end_work", database.placeholder), self._tag)
+        except Exception as error:
+            if is_aborted(error):
+                refuse_failed(error)
+            if is_failed_proof(error) or is_missing_savepoint(error):
+                refuse_unproved(error)
+            raise_if_schema_error(error)
+            raise
+
+    async def _drop_proof(self) -> None:
+        if self._database.dialect == "sqlite":
+            with suppress(Exception):  # the transaction may have ended
+                await self._flow.execute(f"RELEASE {_SQLITE_SAVEPOINT}")
 
     def _pending(self) -> list[Entry]:
         """Return the entry of a lock that has failed."""
@@ -90,20 +138,6 @@ class Locking:
             if entry and not entry.is_confirmed and self._permission and entry in self._permission.entries
             else []
         )
-
-    async def _still_has_lock(self) -> bool:
-        """The call comes before its with statement, and its transaction may have ended since."""
-        permission, entry = self._permission, self._entry
-        if not (
-            permission
-            and entry
-            and permission.removals == self._removals
-            and permission.permitted.issuperset(self._digests)
-        ):
-            return False
-        if self._watch and not entry.tag:  # the block that covers it may end first
-            return False
-        return await self._flow.call(self._find_permission, False) is permission
 
     async def _lock(self, for_block: bool) -> None:
         flow = self._flow
@@ -121,8 +155,8 @@ class Locking:
     async def _try(self, for_block: bool) -> bool:
         """Return False if the call should start over."""
         flow = self._flow
-        if not (self._is_bare and self._has_locked and self._wait):  # mysqlclient would ask the server once more
-            self._has_begun = await flow.call(self._database.begin_lock)
+        self._has_begun = await flow.call(self._database.begin_lock)
+        self._is_cancelled, self._obstacle = False, None
         stamps = await flow.call(flow.guarded_stamps)
         permission = await flow.call(self._find_permission, for_block)
         locked = permission.digests if permission else set()
@@ -143,7 +177,6 @@ class Locking:
         await flow.call(self._database.check_after_lock)  # before the confirmation, so that a second call checks too
         if permission and self._entry:
             permission.confirm(self._entry, self._digests)
-            self._removals = permission.removals
         if is_new and not self._is_bare:
             await flow.call(flow.watch_work)
         return True
@@ -166,7 +199,7 @@ class Locking:
         """A framework's block does not count, because its end may return the driver's connection to a pool."""
         return next((flow for flow in self._flow.enclosing() if isinstance(flow.database, DriverState)), None)
 
-    async def _announce(self, permission: Permission, tag: Tag | None) -> None:
+    async def _announce(self, permission: Permission, tag: str | None) -> None:
         self._line = await self._flow.line()
         self._permission, self._entry = permission, Entry(tag, self._digests)
         permission.entries.append(self._entry)
@@ -182,21 +215,22 @@ class Locking:
         sql = statement(database.dialect, "lock", database.placeholder)
         if database.dialect == "sqlite":
             return await self._send_to_sqlite(sql, ",".join(stamps))
+        digests = ",".join(self._digests)
+        values = (self._tag, digests) if self._tag else (f"#holdfast-digests:{digests}",)
+        if self._tag:
+            sql = statement(database.dialect, "begin_work", database.placeholder)
         with (await flow.call(database.driver)).hearing(flow.report_take_over):
-            await flow.call(database.attempt, sql, (self._argument, flow.left_ms()))
+            await flow.call(database.attempt, sql, (*values, flow.left_ms()))
 
     async def _send_to_mysql(self, permission: Permission | None, stamps: Sequence[str], for_block: bool) -> None:
         """Blocks may end in any order, so each block of a driver has its own permission."""
         flow, own = self._flow, set(self._digests)
-        permits = bool(permission and ((for_block and self._watch) or not own <= permission.permitted))
-        tag = Tag(self._digests, [stamp for stamp in stamps if digest_in(stamp) in own])
+        permits = permission and ((for_block and self._watch) or not own <= permission.permitted)
+        tag = new_tag() if permits else None
         if permission:
-            await self._announce(permission, tag if permits else None)
-        sql = statement("mysql", "enter", self._database.placeholder)
-        self._wait = await flow.call(self._new_wait)
-        with self._watching():
-            parameters = tag.text if permits else "-", tag.digests, tag.stamps, flow.left_ms()
-            await flow.call(self._database.attempt, sql, parameters)
+            await self._announce(permission, tag)
+        sql = begin_work(tag, self._digests, [stamp for stamp in stamps if digest_in(stamp) in own], flow.left_ms())
+        await flow.call(self._database.attempt, sql, ())
 
     async def _send_to_sqlite(self, sql: str, stamps: str) -> None:
         flow, database = self._flow, self._database
@@ -208,9 +242,8 @@ class Locking:
     async def _may_start_over(self, error: Exception) -> bool:
         """A transaction that this call has begun has no work to lose."""
         flow = self._flow
-        self._is_asked_for = bool(self._wait) and await take_over.is_asked_for(error, flow.execute_quietly)
-        if self._wait and self._is_asked_for:
-            return await self._take_over(self._wait)
+        if self._database.dialect == "mysql" and await flow.asks_for_take_over(error):
+            return await self._take_over(error)
         if self._has_begun and (is_conflict(error) or is_outdated(error)) and flow.left_ms():
             await self._cancel()
             flow.meter.count("transactions", "retried")
@@ -220,19 +253,17 @@ class Locking:
     async def _cancel(self) -> None:
         await self.leave()
         await self._flow.call(self._database.cancel_lock)
-        self._has_begun = False
+        self._has_begun, self._is_cancelled = False, True
 
     async def _raise_if_schema_error(self, error: Exception) -> None:
-        """After a timeout, it is take-over that may have missed a routine."""
-        cause = self._wait.finding.failure if self._wait and self._is_asked_for else error
-        if cause and (refusal := schema_error(cause)):
+        if refusal := schema_error(error):
             if self._has_begun:
                 await self._cancel()
-            raise refusal from cause
+            raise refusal from error
 
     def _explain(self, error: Exception) -> NoReturn:
         database, name = self._database, self.name
-        if database.dialect == "mysql" and (is_conflict(error) or is_outdated(error)):
+        if database.dialect == "mysql" and not self._is_cancelled and (is_conflict(error) or is_outdated(error)):
             database.note_rollback()
         raise_if_refusal(error, name, "lock")
         if is_conflict(error) or is_outdated(error):
@@ -248,56 +279,43 @@ class Locking:
     def _advice(self, timeout: Exception) -> str:
         if self._database.dialect == "sqlite":
             return "any writer blocks SQLite's whole file, and a transaction that has already read cannot wait for it"
-        if self._wait and self._is_asked_for:
-            return self._wait.finding.obstacle or _NEEDS_CONNECT
-        return take_over.advice(timeout, "try again later. If it is frozen, see docs/operation/take-over.md")
+        otherwise = "try again later. If it is frozen, see docs/operation/take-over.md"
+        return self._obstacle or take_over.advice(timeout, otherwise)
 
     # Take-over on MySQL
 
-    def _new_wait(self) -> watcher.Wait:
-        flow, database = self._flow, self._database
-        connect: watcher.Connect | None = None
-        if self._connect:
-            connect = partial(second_connection.of_application, self._connect, flow.awaited)
-        elif not self._is_bare:
-            connect = partial(second_connection.of_framework, database, flow.call)
-        server = id(self._connect) if self._connect else database.server
-        session = int(database.driver().connection.thread_id())
-        return watcher.Wait(server, connect, session, self._argument, flow.count_take_over)
-
-    def _watching(self) -> AbstractContextManager[None]:
-        """Inside SQLAlchemy's run_sync(), a thread could not use the async driver."""
-        wait, awaited = self._wait, self._flow.awaited
-        if not wait or not wait.connect or (self._database.is_async and not awaited):
-            return nullcontext()
-        return watcher.watching_in_task(wait) if awaited else watcher.watching_in_thread(wait)
-
-    async def _take_over(self, wait: watcher.Wait) -> bool:
-        """Look once more at the end of the wait. Return whether that has ended a holder."""
+    async def _take_over(self, error: Exception) -> bool:
+        """Look for a silent holder, now or after the transaction. Return whether the call should wait once more."""
         flow = self._flow
-        if wait.connect:
-            wait.schema = await watcher.schema_of(flow.execute_quietly)
-            await watcher.look_from_outside([wait], is_last=True)
-        elif self._has_begun:
-            await self._cancel()
-            await self._look_if_idle(wait)
-        elif outermost := self._outermost_block():
-            outermost.at_end.append(partial(self._look_after_block, wait))
-        if wait.finding.has_ended:
-            flow.extend_wait(take_over.SHORTEST_SILENCE_MS)  # for the holder's rollback
-        return wait.finding.has_ended
+        look = None
+        if self._has_begun:
+            look = await self._cancel_and_look()
+        elif self._connect:
+            look = await take_over.look_beside(self._new_look(), flow.execute_quietly, self._connect, flow.awaited)
+        if not look:
+            looks_later = await flow.look_later(self._new_look())
+            self._obstacle = LOOKS_LATER if looks_later else _SLOW_CONNECT if self._connect else _NEEDS_CONNECT
+            return False
+        if look.failure:
+            await self._raise_if_schema_error(look.failure)
+        self._obstacle = look.obstacle
+        if not look.has_ended or not (self._is_cancelled or is_timeout(error)):  # LK008 has lost the earlier work
+            return False
+        flow.extend_wait(take_over.SHORTEST_SILENCE_MS)  # for the holder's rollback
+        return True
 
-    async def _look_if_idle(self, wait: watcher.Wait) -> None:
-        try:
-            wait.finding = await watcher.look(self._flow.execute, wait)
-        except Exception as error:  # the routine also refuses inside a transaction
-            wait.finding = wait.finding._replace(failure=error)
+    def _new_look(self) -> take_over.Look:
+        return take_over.Look(",".join(self._digests), self._flow.count_take_over)
 
-    async def _look_after_block(self, wait: watcher.Wait) -> None:
-        """The block may have committed, so this must not raise."""
-        await self._look_if_idle(wait)
-        if wait.finding.failure and (refusal := schema_error(wait.finding.failure)):
-            log.warning("take-over has failed in the wait for %r: %s", self.name, refusal)
+    async def _cancel_and_look(self) -> take_over.Look:
+        """A session returns its connection to the pool at the end of its transaction."""
+        look, flow = self._new_look(), self._flow
+        if not self._is_bare:
+            await flow.look_later(look)
+        await self._cancel()
+        if self._is_bare:
+            await look.through(flow.execute)
+        return look
 
 
 def _permission_of_block(block: Flow, line: Line) -> Permission:
@@ -306,6 +324,6 @@ def _permission_of_block(block: Flow, line: Line) -> Permission:
     if not driver.permission:
         permission = driver.permission = Permission("mysql")
         if not driver.has_permission:
-            block.before_close.append(lambda: permission.leave(line, permission.entries, proves=False))
+            block.before_close.append(lambda: permission.leave(line, permission.entries, NO_PROOF))
             block.at_end.append(lambda: permission.end(line, commits=False))
     return driver.permission

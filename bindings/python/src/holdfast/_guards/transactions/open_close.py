@@ -15,9 +15,9 @@ from typing import NoReturn
 from ..._errors import Done, Mismatch, TransactionError
 from ..._result import Outcome
 from ..drivers.database import Database, Row
-from ..refusals import is_missing_savepoint, refuse_early_end, text_of
+from ..refusals import is_failed_proof, is_missing_savepoint, is_too_large, refuse_early_end, text_of
 from ..sql.mark import Mark
-from ..sql.statements import to_bytes
+from ..sql.statements import statement, to_bytes
 from .steps import Discard, Flow
 
 _OPEN_PREFIX = "#holdfast-open-"  # begins the request of a mark whose work has not finished
@@ -38,43 +38,24 @@ class Bracket(ABC):
     async def open(self, stamps: Sequence[str]) -> None: ...
 
     @abstractmethod
-    async def close(self, stored: bytes = b"") -> None: ...
+    async def close(self, stored: bytes = b"", is_last: bool = True) -> None:
+        """If this `is_last`, only the commit follows."""
 
     async def forget(self) -> None:
         """Call this after the rollback to the block's savepoint, in a transaction that goes on."""
         return
 
 
-class _PlainBracket(Bracket):
-    """It sends each guard and the mark by itself, and cannot tell an unfinished mark from a finished one.
-
-    MySQL uses it for a block that is nested too deeply for holdfast_open. The outer blocks then have the proof.
-    """
+class _SQLiteBracket(Bracket):
+    """The client writes the open state itself. Its proof is a savepoint, which ends with the transaction."""
 
     async def open(self, stamps: Sequence[str]) -> None:
         await self._flow.guard(stamps)
         if self._mark:
             self.found = await self._write_mark(self._mark)
-
-    async def close(self, stored: bytes = b"") -> None:
-        if self._mark:
-            await self._flow.run("complete", self._mark.key, stored)
-
-    async def _write_mark(self, mark: Mark) -> bytes | None:
-        if self._flow.is_bounded:
-            return await try_once(self._flow, mark)
-        await self._flow.run("once", *mark)
-        return None
-
-
-class _SQLiteBracket(_PlainBracket):
-    """The client writes the open state itself. Its proof is a savepoint, which ends with the transaction."""
-
-    async def open(self, stamps: Sequence[str]) -> None:
-        await super().open(stamps)
         await self._flow.execute("SAVEPOINT holdfast_work")
 
-    async def close(self, stored: bytes = b"") -> None:
+    async def close(self, stored: bytes = b"", is_last: bool = True) -> None:
         try:
             await self._flow.execute("RELEASE holdfast_work")
         except Exception as error:
@@ -83,18 +64,19 @@ class _SQLiteBracket(_PlainBracket):
             raise
         if self._mark:
             await self._flow.execute(_SQLITE_RESTORE_REQUEST, self._mark.request, self._mark.key)
-        await super().close(stored)
+            await self._flow.run("complete", self._mark.key, stored, is_last=is_last)
 
     async def _write_mark(self, mark: Mark) -> bytes | None:
         """Any earlier mark has another request than this open one. If it expires before it is read, try again."""
         open_mark = mark._replace(request=_OPEN_PREFIX + self._nonce + mark.request)
         try:
-            return await super()._write_mark(open_mark)
+            await self._flow.run("try_once" if self._flow.is_bounded else "once", *open_mark)
         except Mismatch:
             if not self._flow.is_bounded:  # that routine has rolled the transaction back
                 raise Done from None
-        found = await read_result(self._flow, mark)
-        return await self._write_mark(mark) if found is None else found
+            found = await read_result(self._flow, mark)
+            return await self._write_mark(mark) if found is None else found
+        return None
 
 
 class _ServerBracket(Bracket):
@@ -110,13 +92,13 @@ class _ServerBracket(Bracket):
         row = await self._send_opening("open", stamps)
         if self._flow.database.dialect != "mysql":
             self._take(row)
-        elif self._mark:
-            self._take(await self._flow.run("answer"))
+        elif self._mark and self.found is None:
+            await self._ask()
         self._is_open = self.found is None
 
-    async def close(self, stored: bytes = b"") -> None:
+    async def close(self, stored: bytes = b"", is_last: bool = True) -> None:
         self._is_open = False
-        row = await self._flow.run("close", self._nonce, self._hex_key, stored.hex() or "-")
+        row = await self._flow.run("close", self._nonce, self._hex_key, stored.hex() or "-", is_last=is_last)
         if self._flow.database.dialect != "mysql" and self._state_in(row) != "closed":
             _refuse_answer(row)
 
@@ -133,10 +115,24 @@ class _ServerBracket(Bracket):
     async def _send_opening(self, routine: str, stamps: Sequence[str], *more: object) -> Row | None:
         request, keep_ms = (self._mark.request, self._mark.keep_ms) if self._mark else ("", 1)
         self._flow.note_own_joins(stamps)
-        row: Row | None = await self._flow.run(
-            routine, self._nonce, ",".join(sorted(stamps)) or "-", self._hex_key, request or "-", keep_ms, *more
-        )
+        values = self._nonce, ",".join(sorted(stamps)) or "-", self._hex_key, request or "-", keep_ms
+        try:
+            row: Row | None = await self._flow.run(routine, *values, *more)
+        except Exception as error:
+            if not (is_too_large(error) and await self._read_large_result()):
+                raise
+            return None
         return row
+
+    async def _ask(self) -> None:
+        row = await self._flow.run("answer")
+        if not (row and row[0] is None and await self._read_large_result()):
+            self._take(row)
+
+    async def _read_large_result(self) -> bool:
+        """If a stored result exceeds max_allowed_packet in hexadecimal, MySQL gives an error or no answer."""
+        self.found = await read_result(self._flow, self._mark) if self._mark else None
+        return self.found is not None
 
     def _state_in(self, row: Row | None) -> str:
         answer = to_bytes(row[0]).decode(errors="replace") if row else ""
@@ -164,31 +160,32 @@ class _OwnMySQLBracket(_ServerBracket):
 
     A block that does not reach the close leaves that permission to its driver, which revokes it before the rollback.
 
-    holdfast_begin_v2 can also end the transaction of a silent holder. It rolls its own back for that, and the call then
-    starts over. So it does not suit a block inside the transaction of a test.
+    holdfast_begin can also end the transaction of a silent holder. It rolls its own back for that, and the call then
+    starts over. So inside the transaction of a test, the guards come first.
     """
 
     async def open(self, stamps: Sequence[str]) -> None:
         driver = self._flow.database.block_driver
         raises = driver.identity == self._flow.database.identity  # a framework's error hooks would report each repeat
         must_ask = self._mark is not None and not raises
-        routine = "begin_v2" if stamps and not self._flow.is_enclosed else "begin"
+        if self._flow.is_enclosed:
+            await self._flow.guard(stamps)
         driver.has_permission = True  # the reply may be lost
         try:
-            await self._send_opening(routine, stamps, raises)
+            await self._send_opening("begin", stamps, raises)
         except Done:
             must_ask = True
         except Exception as error:
             self._flow.report_take_over(text_of(error))
             raise
         self._drop_tags()
-        if must_ask:
-            self._take(await self._flow.run("answer"))
+        if must_ask and self.found is None:
+            await self._ask()
         driver.has_permission = self.found is None
 
-    async def close(self, stored: bytes = b"") -> None:
+    async def close(self, stored: bytes = b"", is_last: bool = True) -> None:
         leaves_witness = False  # the driver's statements and SQLAlchemy's hooks are watched up to the commit
-        await self._flow.run("end", self._nonce, stored.hex() or "-", leaves_witness)
+        await self._flow.run("end", self._nonce, stored.hex() or "-", leaves_witness, is_last=is_last)
         self._flow.database.block_driver.has_permission = False
         self._drop_tags()
 
@@ -204,7 +201,9 @@ def _kind_of_bracket(database: Database, is_own: bool) -> type[Bracket]:
     depth = database.block_driver.depth
     if is_own and depth == 1:
         return _OwnMySQLBracket
-    return _ServerBracket if depth <= _MYSQL_DEPTH_MAX else _PlainBracket
+    if depth > _MYSQL_DEPTH_MAX:
+        raise TransactionError(f"MySQL can nest at most {_MYSQL_DEPTH_MAX} blocks of Holdfast; nest fewer")
+    return _ServerBracket
 
 
 async def open_bracket(flow: Flow, stamps: Sequence[str], mark: Mark | None, is_own: bool) -> Bracket:
@@ -214,21 +213,24 @@ async def open_bracket(flow: Flow, stamps: Sequence[str], mark: Mark | None, is_
     return bracket
 
 
-async def try_once(flow: Flow, mark: Mark) -> bytes | None:
-    """Write a mark that needs no close, or return the result of the earlier work."""
-    try:
-        row = await flow.run("try_once", *mark)
-    except Done:  # SQLite has no answer, and the mark may expire before the query
-        found = await read_result(flow, mark)
-        return await try_once(flow, mark) if found is None else found
-    if flow.database.dialect == "sqlite":
-        return None
-    state = to_bytes(row[0]) if row else None
-    if state == b"mismatch":
-        raise _mismatch(mark)
-    if row is None or state not in (b"run", b"done"):
-        _refuse_answer(row)
-    return to_bytes(row[1]) if state == b"done" else None
+async def lock_row(flow: Flow, mark: Mark, is_own: bool) -> None:
+    """Hold a mark's row until the transaction ends, whether or not the mark was there."""
+    if flow.database.dialect != "sqlite":  # whose writer has the whole file
+        bracket = await open_bracket(flow, (), mark, is_own)
+        if bracket.found is None:
+            await bracket.close(is_last=False)
+
+
+async def undo_all(flow: Flow) -> None:
+    """Roll the whole transaction back, for a block that has no savepoint. The routine does so for an unknown scope."""
+    with suppress(Exception):  # a session whose flush has failed has rolled back by itself
+        line = await flow.line()
+        try:
+            await line.call(line.execute, statement("mysql", "undo", "'-'"))
+        except Exception as error:
+            if not is_failed_proof(error):
+                await line.call(line.close, error)
+        await flow.call(flow.database.note_undo)
 
 
 async def read_result(flow: Flow, mark: Mark) -> bytes | None:

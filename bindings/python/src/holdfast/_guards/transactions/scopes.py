@@ -9,7 +9,7 @@ from contextlib import AbstractContextManager, nullcontext, suppress
 from typing import Any, Generic, TypeVar
 from weakref import ref
 
-from ..._errors import Done, TransactionError
+from ..._errors import Done, SerializationFailure, TransactionError
 from ..._options import now_ms
 from ..._result import Outcome, for_database, why_lost
 from .. import doubt
@@ -22,7 +22,7 @@ from ..state.uncommitted import Work, handled_exception
 from ..support.blocking import complete
 from . import loss_rule
 from .cron_edits import Labels, covering_mark
-from .open_close import Bracket, find_row, open_bracket, try_once
+from .open_close import Bracket, find_row, lock_row, open_bracket, undo_all
 from .steps import Discard, Flow
 
 COMMIT_ADVICE = (
@@ -74,10 +74,13 @@ class _Scope(Generic[T]):
             await self.__aexit__(None, error, None)
             raise
 
+    @property
+    def _is_own(self) -> bool:
+        return not self._flow.is_nested or self._flow.is_enclosed  # a test's transaction does not exist in production
+
     async def _open_bracket(self, stamps: Sequence[str], mark: Mark | None = None) -> None:
-        is_own = not self._flow.is_nested or self._flow.is_enclosed  # a test's transaction does not exist in production
         with self._flow.database.block_driver.hearing(self._flow.report_take_over):
-            self._bracket = await open_bracket(self._flow, stamps, mark, is_own)
+            self._bracket = await open_bracket(self._flow, stamps, mark, self._is_own)
         self._flow.stamps = stamps
 
     async def _close_bracket(self, stored: bytes = b"") -> None:
@@ -88,10 +91,10 @@ class _Scope(Generic[T]):
 
     async def _commit(self) -> None:
         try:
-            await self._flow.commit()
+            await self._flow.end(None)
         except BaseException as error:
             if not self._flow.is_nested:
-                doubt.judge_commit(error)
+                doubt.raise_if_in_doubt(error)
             raise
         if not self._flow.is_nested:
             self._flow.outcome = "committed"
@@ -100,10 +103,9 @@ class _Scope(Generic[T]):
         try:
             await self._flow.end(error)
         except Exception as failure:
-            self._flow.note_take_over(failure)
-            if doubt.is_in_doubt(error):
-                doubt.note_doubt(failure)
-            raise
+            if not doubt.is_in_doubt(error):
+                self._flow.note_take_over(failure)
+                raise
         finally:
             self._flow.has_lost_lock = any(grant.is_lost() for grant in self._flow.grants)
         self._flow.note_take_over(error)
@@ -281,9 +283,9 @@ class OnceInDatabase(_OfJob[Job]):
     async def _opening_unless_blocked(self, any_run: Mark) -> None:
         try:
             with self._flow.waiting_at_most(_FIRST_WAIT_MS):
-                await try_once(self._flow, any_run)
+                await lock_row(self._flow, any_run, self._is_own)
         except Exception as error:
-            if is_timeout(error):
+            if is_timeout(error) or isinstance(error, SerializationFailure):
                 raise Discard from None  # with its cause, begin() would take it for the timeout
             raise
         await self._open_mark(self._stamps)
@@ -300,12 +302,17 @@ class OnceInDatabase(_OfJob[Job]):
 
     async def _opening(self) -> None:
         if self._any_run:
-            await try_once(self._flow, self._any_run)
+            await lock_row(self._flow, self._any_run, self._is_own)
         await self._open_mark(self._stamps)
 
     async def _close(self) -> None:
-        await super()._close()
         flow = self._flow
+        if self._job.done and self._needs_whole_rollback():
+            raise TransactionError(
+                f"the block has written although {self._job.name!r} is done, and MariaDB can undo no part of a "
+                "transaction that has read a table of the engine Aria, so all of it is rolled back; check job.done"
+            )
+        await super()._close()
         if not flow.is_nested or self._job.done:
             return
         flow.database.note_success()
@@ -313,9 +320,21 @@ class OnceInDatabase(_OfJob[Job]):
             flow.database.expect_commit(Work(self._job.name, self._mark.key, self._handled))
 
     async def _roll_back(self, error: BaseException) -> None:
-        await super()._roll_back(error)
-        if self._flow.is_nested and self._has_opened:
+        needs_whole_rollback, self._has_opened, has_opened = self._needs_whole_rollback(), False, self._has_opened
+        try:
+            await super()._roll_back(error)
+        finally:
+            if needs_whole_rollback:
+                await undo_all(self._flow)
+        if self._flow.is_nested and has_opened:
             await self._bracket.forget()
+
+    def _needs_whole_rollback(self) -> bool:
+        """Return whether a block that has no savepoint has left its mark or a write."""
+        database = self._flow.database
+        if not (self._has_opened and database.block_driver.lacks_savepoint):
+            return False
+        return not self._job.done or database.block_driver.has_written or database.has_changes()
 
 
 def _refuse_other_user(users: list[ref[Flow]]) -> None:

@@ -5,13 +5,14 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
+from functools import partial
 from itertools import count
 from typing import Any, NoReturn, Protocol
 from weakref import WeakValueDictionary, ref
 
 from ..._caller import Caller
 from ..._claims import log
-from ..._errors import Busy, BusyDeadlock, Error, SerializationFailure, TransactionError
+from ..._errors import Busy, BusyDeadlock, Error, InDoubt, SerializationFailure, TransactionError
 from ..._grants import Grant
 from ..._metrics.meter import Meter
 from ..._options import FOREVER, Deadline, now_ms
@@ -19,13 +20,13 @@ from .. import take_over
 from ..adapters import database_of, for_async_with
 from ..checks import saves
 from ..drivers.database import Row
+from ..drivers.driver_state import DriverState
 from ..drivers.mysql_keep_alive import KeepAlive
 from ..drivers.psycopg_pipelines import with_pipelines
 from ..refusals import (
     TIMEOUTS_ROLL_BACK,
     is_aborted,
     is_conflict,
-    is_from_hook,
     is_outdated,
     is_read_only,
     is_timeout,
@@ -35,10 +36,11 @@ from ..refusals import (
     refuse_early_end,
     wraps_conflict,
 )
-from ..sql.mysql_tags import Tag
+from ..sql.mysql_tags import begin_work, new_tag
 from ..sql.statements import parameters_of, statement
 from ..state.joins import Held, Joins
 from ..state.permission import Entry, Line
+from ..support.blocking import awaiting, complete
 from .waits import DEFAULT_WAIT_MS, Waits
 
 _TRIES = 10
@@ -48,11 +50,12 @@ _ADVICE = (
     "holdfast.once_in(db, key) works there too, and leaves the commit to you. Threads must not share a connection. "
     'In the outer transaction of a test, give the Session join_transaction_mode="create_savepoint"'
 )
-_QUERIES = ("mark", "try_once", "open", "answer")  # the statements that answer
-_CLOSINGS = ("complete", "close", "end")  # those that only the commit follows
+_QUERIES = ("mark", "open", "answer")  # the statements that answer
+_CLOSINGS = ("complete", "close", "end")
 # The statements that take a time limit, and its position.
-_BOUNDED = {"join": 1, "join_v2": 1, "try_once": 3, "open": 5, "begin": 5, "begin_v2": 5}
+_BOUNDED = {"join": 1, "try_once": 3, "open": 5, "begin": 5}
 _NO_WAIT = Deadline(0)
+LOOKS_LATER = "take-over is on, and looks for a silent holder once this transaction has ended, so try again"
 
 Opening = Callable[..., Awaitable[object]]
 
@@ -84,11 +87,10 @@ class Flow:
     _manager: Any = None  # of the transaction or savepoint that has begun
     _deadline = _NO_WAIT
     _waits_for_itself = False
-    _obstacle: str | None = None  # why a join on MySQL could not take over
+    _looks_later = False  # whether a join on MySQL has asked for take-over
     snapshot: Any = None  # with expire=False: the values that the objects had before a call with its own transaction
     stamps: Sequence[str] = ()  # those that the block has guarded
     has_begun_block = False
-    may_have_committed = False  # although the commit has raised
     is_nested = False  # whether the block is a savepoint in a transaction that was already open
     has_lost_lock = False  # at its rollback
     outcome: str | None = None  # "committed" or "repeated", for the metrics
@@ -255,11 +257,9 @@ class Flow:
         permission = await self.call(self.database.open_permission, self.awaited)
         if permission.permitted.issuperset(stamps):
             return
-        tag = Tag(sorted(map(digest_in, stamps)), stamps)
-        permission.entries.append(entry := Entry(tag, stamps))
-        sql = statement("mysql", "enter", "'{}'").format(tag.text, tag.digests, tag.stamps, 0)
+        permission.entries.append(entry := Entry(new_tag(), stamps))
         try:
-            await self.execute_quietly(sql)
+            await self.execute_quietly(begin_work(entry.tag, sorted(map(digest_in, stamps)), stamps, 0))
         except Exception as error:
             await permission.abandon(await self.line(), [entry])
             if is_conflict(error):
@@ -283,22 +283,31 @@ class Flow:
         if database.dialect != "mysql":
             with (await self.call(database.driver)).hearing(self.report_take_over):
                 return await self.guard(stamps)
-        self.note_own_joins(stamps)
-        for stamp in sorted(stamps):
-            while not await self._try_join_on_mysql(stamp):
-                pass
-
-    async def _try_join_on_mysql(self, stamp: str) -> bool:
-        """While take-over is on, the routine yields after each second. Return False if the wait should go on."""
         try:
-            await self.run("join_v2", stamp, True)
+            await self.guard(stamps)
         except Exception as error:
-            if not await take_over.is_asked_for(error, self.execute_quietly):
-                raise
-            self._obstacle = await self.call(take_over.end_silent, self.database, stamp, self.count_take_over)
-            if (self._obstacle and not self._deadline.left_ms()) or await self._timeouts_roll_back():
-                raise
-            return False
+            if await self.asks_for_take_over(error):
+                self._looks_later = await self.look_later(take_over.Look(",".join(stamps), self.count_take_over))
+            raise
+
+    # Take-over on MySQL
+
+    async def asks_for_take_over(self, error: Exception) -> bool:
+        """A server that rolls back after a timeout gives LK008, which does not say whether take-over is on."""
+        if is_outdated(error):
+            return not self.left_ms()
+        return await take_over.is_asked_for(error, self.execute_quietly)
+
+    async def look_later(self, look: take_over.Look) -> bool:
+        """Look on this connection once its transaction has ended. Return False if Holdfast will not see that end."""
+        database = self.database
+        if isinstance(database, DriverState):
+            blocks = [block for block in self.enclosing()[:1] if not block.is_nested]
+            for block in blocks:
+                block.at_end.append(partial(look.after_call, self.execute, self._name))
+            return bool(blocks)
+        execute, name = partial(awaiting, await self.call(database.driver_row)), self._name
+        database.watch_end(self.awaited).looks.append(lambda: complete(look.after_call(execute, name)))
         return True
 
     # Transactions
@@ -347,19 +356,12 @@ class Flow:
         elif manager:
             manager.__exit__(*exception)
 
-    async def commit(self) -> None:
-        try:
-            await self.end(None)
-        except Exception as error:
-            self.may_have_committed = is_from_hook(error)
-            raise
-
     def explain(self, error: BaseException) -> None:
         """Raise this package's exception for an error of the block or of its commit, if it has one."""
         if isinstance(error, Error):
             return
         raise_if_early_commit(error)
-        if self.is_retrying and not self.may_have_committed and wraps_conflict(error):
+        if self.is_retrying and wraps_conflict(error):
             raise self._conflict() from error
 
     def report_take_over(self, text: str) -> None:
@@ -427,10 +429,10 @@ class Flow:
     def _busy(self, timeout: Exception) -> Busy:
         if self._waits_for_itself:
             return BusyDeadlock(f"the caller has joined {self._name!r} on another connection; commit there first")
-        advice = "" if self.database.dialect == "sqlite" else f"; {self._obstacle or take_over.advice(timeout)}"
+        advice = f"; {LOOKS_LATER if self._looks_later else take_over.advice(timeout)}"
         return Busy(
             f"another transaction still uses {self._name!r} in the database; it may be slow or frozen, or be waiting "
-            f"for a row that this one has{advice}"
+            f"for a row that this one has{'' if self.database.dialect == 'sqlite' else advice}"
         )
 
     def load(self, expire: bool) -> Awaitable[None]:
@@ -451,10 +453,12 @@ class Flow:
     def execute_quietly(self, sql: str) -> Awaitable[Row | None]:
         return self.call(self.database.execute_quietly, sql)
 
-    async def run(self, name: str, *values: object) -> Any:
-        """Run one of the library's statements. This adds the time limit, if it takes one."""
+    async def run(self, name: str, *values: object, is_last: bool = False) -> Any:
+        """Run one of the library's statements, with its time limit. If it `is_last`, only the commit follows."""
         try:
-            return await self._run(name, values)
+            return await self._run(name, values, is_last)
+        except InDoubt:
+            raise
         except Exception as error:
             raise_if_refusal(error, self._name)
             if name in _CLOSINGS and is_aborted(error):
@@ -463,7 +467,7 @@ class Flow:
                 raise TransactionError(f"the transaction of {self._name!r} is read-only; use a writable one") from error
             raise
 
-    def _run(self, name: str, values: Row) -> Awaitable[Any]:
+    def _run(self, name: str, values: Row, is_last: bool) -> Awaitable[Any]:
         database, dialect = self.database, self.database.dialect
         sql = statement(dialect, name, database.placeholder)
         if name in _BOUNDED:
@@ -472,7 +476,7 @@ class Flow:
                 return self.call(database.send_within, left_ms, self._send, sql, values)
             position = _BOUNDED[name]
             values = (*values[:position], left_ms, *values[position:])
-        send = database.execute if name in _QUERIES else database.execute_last if name in _CLOSINGS else self._send
+        send = database.execute_last if is_last else database.execute if name in _QUERIES + _CLOSINGS else self._send
         return self.call(send, sql, parameters_of(dialect, name, values))
 
     def _place_of(self, stamp: str) -> object:
