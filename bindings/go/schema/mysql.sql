@@ -291,6 +291,7 @@ COMMENT 'revision 01'
 BEGIN
     DECLARE digest VARBINARY(128) DEFAULT SUBSTR(mine, 5, 32);
     DECLARE own_wait BIGINT DEFAULT @@innodb_lock_wait_timeout;
+    DECLARE signature BIGINT DEFAULT (CONNECTION_ID() ^ CRC32(CONCAT(@@hostname, @@port))) & 4294967295;
     DECLARE seen BIGINT;
     DECLARE EXIT HANDLER FOR 1205 BEGIN SET innodb_lock_wait_timeout = own_wait; CALL holdfast_refuse_timeout(); END;
     DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN SET innodb_lock_wait_timeout = own_wait; RESIGNAL; END;
@@ -298,7 +299,9 @@ BEGIN
     IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
         CALL holdfast_need_transaction();
     END IF;
-    IF (LENGTH(mine) = 87 AND mine REGEXP '^hs1-[0-9a-f]{32}-(?!0{19})[0-9]{19}-[0-9]{13}-[0-9a-f]{16}') IS NOT TRUE THEN
+    -- It parses each field and prints it again, because MySQL would compile a regular expression at each call.
+    IF (LENGTH(mine) = 87 AND mine = CONCAT_WS('-', 'hs1', LOWER(HEX(UNHEX(digest))), LPAD(NULLIF(CONV(SUBSTR(mine, 38, 19), 10, 10), '0'), 19, '0'),
+                                               LPAD(CONV(SUBSTR(mine, 58, 13), 10, 10), 13, '0'), LOWER(HEX(UNHEX(RIGHT(mine, 16)))))) IS NOT TRUE THEN
         CALL holdfast_refuse('LK003', 'not a stamp: pass the text of hf_stamp(), lock.stamp or HOLDFAST_STAMP');
     END IF;
 
@@ -309,8 +312,7 @@ BEGIN
     -- The SELECT reads the transaction's snapshot. The UPDATE reads the newest row.
     SELECT uses INTO seen FROM holdfast_guards WHERE name = digest;
     UPDATE holdfast_guards
-    SET stamp = mine, used_s = UNIX_TIMESTAMP(),
-        uses = (((uses >> 58) + 1) MOD 31) << 58 | ((CONNECTION_ID() ^ CRC32(CONCAT(@@hostname, @@port))) & 4294967295) << 26 | ((uses + 1) & 33554431)
+    SET stamp = mine, used_s = UNIX_TIMESTAMP(), uses = (((uses >> 58) + 1) MOD 31) << 58 | signature << 26 | ((uses + 1) & 33554431)
     WHERE name = digest AND uses = seen
       AND (stamp = mine OR stamp < mine AND UNIX_TIMESTAMP() - SUBSTR(mine, 58, 10) BETWEEN -86400 AND 604799);
     IF ROW_COUNT() <> 1 THEN
@@ -825,7 +827,6 @@ BEGIN
     SET stamps = CONCAT_WS(_binary',', stamps, @holdfast_passed, @holdfast_works), @holdfast_session_wait = @@innodb_lock_wait_timeout;
 
     -- All rows are locked before the first read, which may fix the snapshot.
-    --
     -- If the transaction that has inserted a name's row rolls back, InnoDB gives gap locks to all that wait with an INSERT,
     -- and they deadlock. So only the caller that has the name's turnstile, a named lock, waits in that way. The others wait
     -- with FOR UPDATE. Unlike a wait for the turnstile, that shows them to InnoDB's search for deadlocks.

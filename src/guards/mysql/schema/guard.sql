@@ -19,7 +19,9 @@ BEGIN
     IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
         CALL holdfast_need_transaction();
     END IF;
-    IF (LENGTH(mine) = 87 AND mine REGEXP '^hs1-[0-9a-f]{32}-(?!0{19})[0-9]{19}-[0-9]{13}-[0-9a-f]{16}') IS NOT TRUE THEN
+    -- It parses each field and prints it again, because MySQL would compile a regular expression at each call.
+    IF (LENGTH(mine) = 87 AND mine = CONCAT_WS('-', 'hs1', LOWER(HEX(UNHEX(digest))), LPAD(NULLIF(CONV(SUBSTR(mine, 38, 19), 10, 10), '0'), 19, '0'),
+                                               LPAD(CONV(SUBSTR(mine, 58, 13), 10, 10), 13, '0'), LOWER(HEX(UNHEX(RIGHT(mine, 16)))))) IS NOT TRUE THEN
         CALL holdfast_refuse('LK003', 'not a stamp: pass the text of hf_stamp(), lock.stamp or HOLDFAST_STAMP');
     END IF;
 
