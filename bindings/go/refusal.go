@@ -39,7 +39,7 @@ var refusals = []struct {
 	{conflict, "HF_RETRY", "; roll back and repeat the transaction"},
 	{regexp.MustCompile(`^(55P03|Error 1205).*take-over`), "HF_BUSY", nameInUse},
 	{regexp.MustCompile(`^(55P03|Error 1205)`), "HF_BUSY", nameInUse + takeOverHint},
-	{regexp.MustCompile(`^LK01[01]`), "HF_ETRANSACTION", ""},
+	{regexp.MustCompile(`^LK01[017]`), "HF_ETRANSACTION", ""},
 	{regexp.MustCompile(`^(LK004|LK003.*no open mark|25P0|3B001)|SAVEPOINT holdfast_`), "HF_ETRANSACTION",
 		"; the transaction has ended or failed"},
 	{regexp.MustCompile(`^LK003`), "HF_EINVALID", ""},

@@ -119,8 +119,7 @@ static void print_step(const char *name, struct script *script)
 static const char *next_replaced(const struct request *request, size_t *index, char name[65])
 {
     for (const char *statement; request->replace && (statement = hf_guard_schema("mysql", (*index)++)) != NULL;)
-        if (strstr(statement, "COMMENT 'revision ") != NULL &&
-            !creates_one_of(statement, request->except))
+        if (strstr(statement, "COMMENT 'revision ") != NULL && !creates_one_of(statement, request->except))
             return find_created(statement, name);
     return NULL;
 }

@@ -312,7 +312,7 @@ def test_the_mark_commits_after_a_second_bind(bank, second, name, caplog, form):
     for each in bank, second:
         sqlalchemy.event.listen(each.engine, "commit", fail)
     for failing in [second.engine] * 20 + [bank.engine]:  # the session's own order is that of a set
-        with pytest.raises(OSError):
+        with pytest.raises(holdfast.InDoubt if form == "own" else OSError):
             deposit()
         assert second.balance == ("may repeat" in caplog.text) == (failing is bank.engine)
     failing = None

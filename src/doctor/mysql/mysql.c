@@ -27,7 +27,8 @@ enum {
 };
 
 /* The procedures that a client calls with its own rights, without their prefix. */
-static const char of_transactions[] = " begin end commit confirm join open close undo end_silent write_mark refuse silence ";
+static const char of_transactions[] =
+    " begin end commit confirm join open close undo end_silent write_mark refuse silence ";
 static const char of_locks[] = " lock begin_work end_work ";
 
 typedef struct procedures {
@@ -121,7 +122,7 @@ static void compare(hf__exam *exam, const hf__object *procedure, procedures *fou
 
     describe(exam, procedure->name, "CONCAT('COMMENT ''', routine_comment)", &comment);
     describe(exam, procedure->name, "routine_definition", &body);
-    long  lead = comment != NULL ? revision_in(comment) - revision_in(procedure->text) : 0;
+    long lead = comment != NULL ? revision_in(comment) - revision_in(procedure->text) : 0;
 
     if (lead != 0)
         hf__names_add(lead < 0 ? &found->outdated : &found->newer, procedure->name);
@@ -244,8 +245,9 @@ static void check(hf__exam *exam)
     if (may_read(exam, "holdfast_guards"))
         hf__exam_run(exam, "pruning_guards");
     else
-        hf__report(&exam->findings, HF_NOTABLE, "rights",
-                   "without SELECT on holdfast_guards, take-over fails, and only marks show whether pruning is overdue");
+        hf__report(
+            &exam->findings, HF_NOTABLE, "rights",
+            "without SELECT on holdfast_guards, take-over fails, and only marks show whether pruning is overdue");
 }
 
 static void examine(hf__exam *exam, const hf_url *url)

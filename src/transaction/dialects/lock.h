@@ -13,7 +13,7 @@ typedef struct hf__lock_call {
     hf__buffer   digests; /* of hf__digests_of() */
     const char  *shown;   /* the names, for a message */
     int64_t      wait_ms;
-    char tag[HF_ID_HEX]; /* of the work; empty: the call only locks */
+    char         tag[HF_ID_HEX]; /* of the work; empty: the call only locks */
 } hf__lock_call;
 
 /* Unless the call has a scope, HF_BUSY leaves the transaction usable. */

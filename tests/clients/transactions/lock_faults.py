@@ -183,16 +183,19 @@ def work_ends_its_transaction(statement: str, trial: Trial) -> None:
         worker.await_state(database.count_waiters)
         worker.resume()
         worker.await_pause()
+        was_refused = "COMMIT" in statement and trial.balances() == [0, 0]
         worker.resume()
         outcome = worker.finish()
         rival.result()
-    if outcome.code != "HF_ETRANSACTION" or trial.balances() not in ([1, 1], [1 + ("COMMIT" in statement)] * 2):
+    has_committed = outcome.ok if was_refused else "COMMIT" in statement
+    codes = ["HF_ETRANSACTION", "ok"] if was_refused else ["HF_ETRANSACTION"]
+    if outcome.code not in codes or trial.balances() != [1 + has_committed] * 2:
         raise Wrong(f"the balances are {trial.balances()} after {outcome}")
     require_clean_connections(trial, outcome)
 
 
 def work_chooses_another_database(trial: Trial) -> None:
-    """Work that switches back has its proof. `tenant` has the same schema as the lock's database, and `plain` has none."""
+    """Work that switches back has its proof. `tenant` has Holdfast's schema too, and `plain` has none."""
     home, plain, tenant = trial.database, Database(trial.database.url), Database(trial.database.url)
     tenant.install()
     for database in plain, tenant:

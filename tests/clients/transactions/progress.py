@@ -13,6 +13,7 @@ from worker import Refused, Stuck
 LEASE_S, SILENCE_S = 3, 1
 BOUND_S = 45  # for a correct call, from the start of the fault
 LEASE, WAIT = f"lease={1000 * LEASE_S}", f"wait={1000 * BOUND_S}"
+SHORT_WAIT = f"wait={1000 * (LEASE_S + SILENCE_S + 5)}"
 WRITE = rb"(?i)update\s+\S*account"
 ENDED = "it may have ended this transaction"
 
@@ -29,9 +30,10 @@ def with_take_over(function, **arguments):
 
 
 def finish_in_time(worker, *words, tries=1):
+    """With several tries, each but the last may wait in vain before it looks for the holder."""
     began = time.monotonic()
-    for _ in range(tries):
-        if (outcome := worker(WAIT, *words)).code != "HF_BUSY":
+    for left in reversed(range(tries)):
+        if (outcome := worker(SHORT_WAIT if left else WAIT, *words)).code != "HF_BUSY":
             break
     if outcome.code == "HF_BUSY" or time.monotonic() - began > BOUND_S:
         raise Stuck(f"after {time.monotonic() - began:.0f} s: {outcome.code} {outcome.text}")

@@ -116,7 +116,7 @@ ROWS = VIEWS + COMMANDS + FUNCTIONS
 SEND_NO_REQUEST = """
     guard probe schema
     hf_client_url hf_dispatch hf_error_is_temporary hf_fd hf_io_fd
-    hf_fence hf_guard_file hf_guard_replace hf_guard_schema
+    hf_fence hf_guard_file hf_guard_replace hf_guard_replacement hf_guard_schema
     hf_guard_statement hf_left hf_left_at_most hf_lost_fd hf_metrics hf_name hf_once_period hf_parse_duration
     hf_prefix_stats hf_process_stats
     hf_read_store_file hf_result hf_schema hf_schemes hf_stamp hf_stats hf_status_name hf_stop_requested hf_stop_reset

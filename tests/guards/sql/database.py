@@ -66,7 +66,7 @@ class Session:
         return list(cursor.fetchall()) if cursor.description else []
 
     def write_mark(self, key: Any, request: Any, keep_ms: Any) -> list[Any]:
-        """A scope without work. It fails with the codes of SQLite's statement "once", so that tests can serve all three."""
+        """A scope without work. It fails with the codes of SQLite's "once", so that tests can serve all three."""
         nonce, hex_key = secrets.token_hex(16), key.encode().hex()
         rows = self("open", nonce, "-", hex_key, request or "-", keep_ms, 60_000)
         state = (self("answer") if DIALECT == "mysql" else rows)[0][0].removeprefix(f"hf1:{nonce}:")

@@ -164,7 +164,7 @@ if DIALECT != "sqlite":
         user = f"teller_{uuid.uuid4().hex[:8]}"
         shop(f"CREATE USER {user}")
         shop(f"GRANT SELECT ON holdfast_done TO {user}")
-        for name in re.findall(r"PROCEDURE IF NOT EXISTS (?!holdfast_begin_work|holdfast_end_work)(\w+)", schema(DIALECT)):
+        for name in re.findall(r"PROCEDURE IF NOT EXISTS (?!holdfast_(?:begin|end)_work)(\w+)", schema(DIALECT)):
             shop(f"GRANT EXECUTE ON PROCEDURE {name} TO {user}")
         url = shop.url.replace("app@", f"{user}@")
         for name in "begin_work", "end_work":

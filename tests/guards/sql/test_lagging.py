@@ -20,7 +20,8 @@ from test_protected_copies import database, follow, has_arrived, server
 
 GALERA = "/usr/lib/galera/libgalera_smm.so"
 SMALL = ["--innodb-log-file-size=8M", "--innodb-buffer-pool-size=32M"]
-TMP = "/var/tmp"  
+TMP = "/var/tmp"
+
 
 def witnessed(session):
     nonce = begin(session, stamp(1), key=b"")
@@ -50,7 +51,8 @@ def test_a_witness_that_cannot_be_deleted_still_proves_the_commit():
         session = database(admin, "shop")
         apply_schema(session.url)
         nonce = witnessed(Session(session.url))
-        session("CREATE TRIGGER conflict BEFORE DELETE ON holdfast_done FOR EACH ROW SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = 1213")
+        deadlock = "SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = 1213"
+        session(f"CREATE TRIGGER conflict BEFORE DELETE ON holdfast_done FOR EACH ROW {deadlock}")
         session.transact("confirm", nonce)
         assert state(session) == "committed"
         with refused("1213"):

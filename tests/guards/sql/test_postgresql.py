@@ -75,7 +75,7 @@ def test_unrelated_names_do_not_conflict_at_serializable(old: Session, new: Sess
         if marks:
             session("once", name, "", 10**9)
     time.sleep(0.01)
-    for name, session in ("a", old), ("b", new):
+    for session in old, new:
         session("SET CONSTRAINTS ALL IMMEDIATE")  # as a commit does
     old("COMMIT")
     new("COMMIT")

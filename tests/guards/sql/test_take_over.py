@@ -195,7 +195,8 @@ def test_a_connection_that_has_moved_on_is_spared(url, old, new):
     blocker = Session(url)
     blocker.begin()
     if DIALECT == "mysql":
-        blocker("UPDATE holdfast_guards SET uses = uses + 1 WHERE stamp = ?", stamp(1))  # the signature of `old` stays
+        digest = stamp(1).split("-")[1]
+        blocker("UPDATE holdfast_guards SET uses = uses + 1 WHERE name = ?", digest)  # the signature of `old` stays
     else:
         blocker("SELECT FROM holdfast_guards FOR UPDATE")
     check_spared(old, new, stamp(3))

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from database import DIALECT, Session, apply_schema
 from protection import DEPOSIT, IS_MYSQL, OWN_LOCK, doctor, guarded, protect
-from support import HOLDFAST, eventually, output, refused, run, stamp
+from support import HOLDFAST, eventually, output, refused, stamp
 from test_bound_rules import DEPOSIT_OF_OWN, tenant
 from test_install import new_database, only
 from test_lock import locked

@@ -11,7 +11,7 @@ type Methods = Record<string, (...args: unknown[]) => unknown>;
 
 const stepsByConnection = new WeakMap<object, Set<() => void>>();
 
-/** What `step` sends at once precedes the COMMIT or ROLLBACK in the driver's queue. Returns a function that cancels it. */
+/** What `step` sends precedes the COMMIT or ROLLBACK in the driver's queue. Returns a function that cancels it. */
 export function beforeEnd({ identity }: Session, step: () => void): () => void {
   const steps = stepsByConnection.get(identity) ?? wrap(identity as Methods);
   steps.add(step);

@@ -31,7 +31,7 @@ import { PostgresqlScope } from './postgresql';
 const EXAMPLE = 'write it like (fn) => db.transaction(fn)';
 const LEFT_OPEN = 'begin has left its transaction open, and the work is still part of it';
 const FAILED_LATER = 'the work has committed, but begin has failed after that; do not repeat the work';
-const NO_RECEIPT = `begin has not returned the result of its function; ${EXAMPLE}`;
+const NO_RECEIPT = `begin has not returned the result of its function; ${EXAMPLE}, and leave the commit to it`;
 const STRAY_WRITES =
   'a conflict has rolled the transaction back while the work of another lockIn() was running, so writes of that work ' +
   'may have committed by themselves; check the data before you call again, and give all names to one lockIn()';

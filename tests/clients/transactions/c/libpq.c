@@ -105,24 +105,16 @@ static int send_query(hf_tx *tx, void *arg)
     return !PQsendQuery(db, "VALUES (1), (2)");
 }
 
-static void expect_rows_after_a_lock(hf_db locked)
+static void a_lock_fails_if_its_work_has_left_rows_to_read(void **state)
 {
+    (void)state;
     PQclear(PQexec(db, "BEGIN"));
-    expect(HF_OK, hf_lock_in(locked, HF_NAMES("a"), 60000, HF_LOCK_IN_OPTIONS(.work = send_query), &err));
+    expect(HF_ETRANSACTION,
+           hf_lock_in(hf_libpq(db), HF_NAMES("a"), 60000, HF_LOCK_IN_OPTIONS(.work = send_query), &err));
     PGresult *result = PQgetResult(db);
     assert_int_equal(PQntuples(result), 2);
     PQclear(result);
     PQclear(PQexec(db, "ROLLBACK"));
-}
-
-static void a_lock_keeps_the_rows_that_its_work_has_left_to_read(void **state)
-{
-    hf_db_adapter never_ready = *hf_libpq(db).adapter;
-
-    (void)state;
-    never_ready.is_ready = NULL;
-    expect_rows_after_a_lock(hf_libpq(db));
-    expect_rows_after_a_lock((hf_db){&never_ready, db});
 }
 
 int main(int argc, char *argv[])
@@ -132,7 +124,7 @@ int main(int argc, char *argv[])
         cmocka_unit_test(the_session_ends_in_the_opening),
         cmocka_unit_test(a_bulk_load_commits_only_if_it_is_whole),
         cmocka_unit_test(a_connection_that_cannot_roll_back_is_cut),
-        cmocka_unit_test(a_lock_keeps_the_rows_that_its_work_has_left_to_read),
+        cmocka_unit_test(a_lock_fails_if_its_work_has_left_rows_to_read),
     };
 
     db = PQconnectdb(argv[argc - 1]);

@@ -155,13 +155,18 @@ static void a_wait_counts_once_for_each_prefix_and_not_in_a_child(void **state)
     assert_true(wait(&status) > 0 && status == 0);
 }
 
-static int nest(hf_tx *tx, void *arg)
+static int nest_inside(hf_tx *tx, void *arg)
 {
     (void)arg;
-    hf_lock_in(hf_tx_db(tx), HF_NAMES("a"), 0, NULL, NULL);
     hf_lock_in(db, HF_NAMES("a", "b"), 0, HF_LOCK_IN_OPTIONS(.work = send_sql, .arg = TEXT(DEPOSIT("b"))), NULL);
     expect_no_permission(DEPOSIT("b"));
     return hf_tx_sql(tx, DEPOSIT("a"), NULL, 0);
+}
+
+static int nest(hf_tx *tx, void *arg)
+{
+    (void)arg;
+    return hf_lock_in(hf_tx_db(tx), HF_NAMES("a"), 0, HF_LOCK_IN_OPTIONS(.work = nest_inside), NULL);
 }
 
 static void an_inner_call_keeps_the_permission_of_the_outer(void **state)

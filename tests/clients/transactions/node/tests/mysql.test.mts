@@ -39,7 +39,7 @@ for (const target of targets.filter(({ isMysql }) => isMysql)) {
     test('work that gives its connection back leaves no permission on it', async (t) => {
       const db = withOneConnection(t, target.url);
       for (const end of ['commit', 'rollback'] as const) {
-        await refused(guarded(db, (trx) => trx[end]()), 'HF_ETRANSACTION');
+        await refused(guarded(db, (trx) => trx[end]()), 'HF_EINDOUBT');
         assert.equal(await isPermitted(db), false);
       }
     });

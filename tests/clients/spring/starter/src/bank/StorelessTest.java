@@ -205,10 +205,11 @@ class StorelessTest {
         double takeOvers = Support.takeOvers();
         withTakeOver(DATABASE).run(context -> {
             Cashier cashier = context.getBean(Cashier.class);
-            Callable<?> waiter = () -> cashier.locked(WALLET, StorelessTest::deposit);
+            Callable<?> once = () -> cashier.withoutWait(WALLET, StorelessTest::deposit);
+            Callable<?> waiter = joins ? () -> cashier.request(once) : once;
             assertThatThrownBy(() -> cashier.locked(WALLET, () -> {
                         deposit();
-                        return inBackground(() -> joins ? cashier.request(waiter) : waiter.call()).get();
+                        return inBackground(() -> untilNotBusy(waiter)).get();
                     }))
                     .hasStackTraceContaining("take-over");
             await(() -> lines.toString().contains("while this program waited for \"wallet:1\""));
@@ -218,15 +219,15 @@ class StorelessTest {
         LOG.setFilter(null);
     }
 
-    /** The waits outlast the silence, and never end before the test does. */
+    /** Each waiter has the pool's only connection, and the others queue for it. */
     @ParameterizedTest
     @ValueSource(strings = {"begins", "joins"})
     void takeOverNeedsNoConnectionOfThePool(String form) throws Exception {
         try (HikariDataSource pool = poolOfOne(); Connection silent = silentHolder()) {
             withTakeOver(pool).run(context -> {
                 Cashier cashier = context.getBean(Cashier.class);
-                Callable<?> waiter = () -> cashier.locked(WALLET, () -> depositIn(pool));
-                inCrowd(3, () -> form.equals("joins") ? cashier.request(waiter) : waiter.call());
+                Callable<?> waiter = () -> cashier.withoutWait(WALLET, () -> depositIn(pool));
+                inCrowd(3, () -> untilNotBusy(form.equals("joins") ? () -> cashier.request(waiter) : waiter));
             });
             assertThat(silent.isValid(10)).isFalse();
         }
@@ -235,7 +236,7 @@ class StorelessTest {
 
     @Test
     @Tag("slow")
-    void withAnUnknownDriverAWaiterLooksAfterItsTransaction() throws Exception {
+    void aWaiterLooksThroughItsOwnConnection() throws Exception {
         try (Connection own = DATABASE.getConnection(); Connection silent = silentHolder()) {
             DataSource pool = new DelegatingDataSource(DATABASE) {
                 @Override
@@ -244,15 +245,22 @@ class StorelessTest {
                     return opaque(own);
                 }
             };
-            withTakeOver(pool).run(context -> await(() -> {
-                try {
-                    return (Boolean) context.getBean(Cashier.class).withoutWait(WALLET, () -> true);
-                } catch (HoldfastException.Busy e) {
-                    return false;
-                }
-            }));
+            withTakeOver(pool)
+                    .run(context -> untilNotBusy(() -> context.getBean(Cashier.class).withoutWait(WALLET, () -> true)));
             assertThat(silent.isValid(10)).isFalse();
         }
+    }
+
+    private static Object untilNotBusy(Callable<?> call) throws Exception {
+        await(() -> {
+            try {
+                call.call();
+                return true;
+            } catch (HoldfastException.Busy e) {
+                return false;
+            }
+        });
+        return null;
     }
 
     private static ApplicationContextRunner withTakeOver(DataSource pool) {
