@@ -575,12 +575,13 @@ typedef struct hf_once_options {
     int64_t     offset_ms;   /* periods begin this much later, or earlier if negative; less than one period */
     int64_t     begun_ms;    /* since 1970: a later acquire belongs to the period of this time; 0: to its own */
     const char *period;      /* a label of hf_period: every acquire belongs to that period; NULL: the clock decides */
+    const void *request_sha256; /* in place of `request`: the 32 bytes of its SHA-256, which give the same mark */
 } hf_once_options;
 
 #define HF_ONCE_OPTIONS(...) HF_MAKE_OPTIONS_(hf_once_options, __VA_ARGS__)
 #define HF_ONCE_OPTIONS_INIT                                                                                           \
     {                                                                                                                  \
-        sizeof(hf_once_options), 0, 0, NULL, 0, NULL, NULL, 0, 0, NULL                                                 \
+        sizeof(hf_once_options), 0, 0, NULL, 0, NULL, NULL, 0, 0, NULL, NULL                                           \
     }
 
 /*

@@ -12,13 +12,14 @@
 #include "serve/input.h"
 
 #define NUMBER_MAX 0x1p53
+#define SHA256_DIGITS 64
 #define OF(op) (1u << (op))
 #define ACQUIRES (OF(OP_MUTEX) | OF(OP_READER) | OF(OP_WRITER) | OF(OP_SEMAPHORE) | OF(OP_ONCE))
 #define OF_CLAIMS (OF(OP_RELEASE) | OF(OP_CAUSE) | OF(OP_KEEP) | OF(OP_EXTEND) | OF(OP_DOWNGRADE))
 #define OF_ONE_NAME (OF(OP_HOLDERS) | OF(OP_BREAK))
 #define AT(field) offsetof(struct serve_request, field)
 
-enum type { COUNT, TIME, OFFSET, FLAG, TEXT, HEX, NAMES };
+enum type { COUNT, TIME, OFFSET, FLAG, TEXT, HEX, DIGEST, NAMES };
 
 static const char *const op_names[OPS] = {"hello", "ping",   "stats",     "release",   "cause",
                                           "keep",  "extend", "downgrade", "holders",   "break",
@@ -31,6 +32,7 @@ static const char *const expected[] = {
     [FLAG] = "true or false",
     [TEXT] = "a string that is not empty and has no NUL",
     [HEX] = "a string of bytes in lower-case hexadecimal",
+    [DIGEST] = "64 digits in lower-case hexadecimal",
     [NAMES] = "1 to 1000 strings that are not empty and have no NUL",
 };
 
@@ -58,6 +60,7 @@ static const struct member {
     {"keep", TIME, OF(OP_ONCE), AT(once.keep_ms)},
     {"tries", COUNT, OF(OP_ONCE), AT(once.tries)},
     {"request", HEX, OF(OP_ONCE), AT(bound)},
+    {"request_sha256", DIGEST, OF(OP_ONCE), AT(digest)},
     {"every", TEXT, OF(OP_ONCE), AT(once.every)},
     {"zone", TEXT, OF(OP_ONCE), AT(once.zone)},
     {"offset", OFFSET, OF(OP_ONCE), AT(once.offset_ms)},
@@ -143,6 +146,8 @@ static bool read_value(const json_t *value, enum type type, void *field)
         return is_text(value);
     case HEX:
         return read_hex(value, field);
+    case DIGEST:
+        return json_string_length(value) == SHA256_DIGITS && read_hex(value, field);
     default:
         *(const json_t **)field = value;
         return are_names(value);
@@ -181,6 +186,7 @@ static int read_members(struct serve_request *request, hf_error *err)
         return refuse(err, "a result has at most %d bytes", HF_RESULT_MAX);
     request->once.request = request->bound.data;
     request->once.request_len = request->bound.length;
+    request->once.request_sha256 = request->digest.data;
     return HF_OK;
 }
 
@@ -237,5 +243,6 @@ void serve_request_free(struct serve_request *request)
 {
     json_decref(request->json);
     free(request->bound.data);
+    free(request->digest.data);
     free(request->result.data);
 }

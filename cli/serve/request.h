@@ -51,7 +51,7 @@ struct serve_request {
     int64_t         wait_ms, age_ms, limit;
     hf_options      lock;
     hf_once_options once;
-    struct bytes    bound; /* the request of once */
+    struct bytes    bound, digest; /* the request of once, or its SHA-256 */
 
     int64_t      of;
     struct bytes result;

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 """The protocol of `holdfast serve`. tests/clients has its safety rules."""
 import calendar
+import hashlib
 import os
 import time
 
@@ -72,6 +73,19 @@ def test_a_result_of_the_largest_size(box):
     assert agent.call("release", of=grant, result=result + "00")["status"] == "HF_EINVALID"
     assert agent.call("release", of=grant, result=result)["status"] == "HF_OK"
     assert agent.call("once", names=["name"])["result"] == result
+
+
+def test_a_digest_gives_the_same_mark_as_its_payload(box):
+    agent, digest = Agent(box), hashlib.sha256(b"pay 5").hexdigest()
+    assert "request_sha256" in agent.hello["features"]
+    grant = agent.call("once", names=["name"], request_sha256=digest)["id"]
+    assert agent.call("release", of=grant, result="")["status"] == "HF_OK"
+    assert box.code("once", "--request-text", "pay 5", "name", "--", "false") == 0
+    for members, status in [({"request": b"pay 5".hex()}, "HF_DONE"), ({"request_sha256": digest}, "HF_DONE"),
+                            ({"request_sha256": digest[::-1]}, "HF_MISMATCH"), ({}, "HF_MISMATCH"),
+                            ({"request_sha256": digest[2:]}, "HF_EINVALID"),
+                            ({"request_sha256": digest, "request": "00"}, "HF_EINVALID")]:
+        assert agent.call("once", names=["name"], **members)["status"] == status, members
 
 
 def test_only_a_cut_result_is_lost(box):

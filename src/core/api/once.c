@@ -69,9 +69,13 @@ static int apply_options(hf_lock *lock, const hf_once_options *given, hf_error *
         return status;
     if (once.request == NULL && once.request_len > 0)
         return hf__fail(err, HF_EINVALID, "request_len is %zu, but the request is NULL", once.request_len);
+    if (once.request != NULL && once.request_sha256 != NULL)
+        return hf__fail(err, HF_EINVALID, "give either request or request_sha256, but not both");
     terms.keep_ms = once.keep_ms;
     terms.tries = once.tries;
-    terms.counted = once.tries > 0 || once.request != NULL;
+    terms.counted = once.tries > 0 || once.request != NULL || once.request_sha256 != NULL;
+    if (once.request_sha256 != NULL)
+        memcpy(terms.digest, once.request_sha256, HF_SHA256_SIZE);
     if (once.request != NULL)
         hf__sha256(once.request, once.request_len > 0 ? once.request_len : strlen(once.request), terms.digest);
     return hf__lock_set_once(lock, &terms, err);
