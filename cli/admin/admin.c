@@ -90,7 +90,7 @@ static int parse_accept(struct admin_options *options)
     char *all;
 
     if (*optarg == '-')
-        return log_usage(options->subcommand, "--accept takes the topics of findings, such as appendfsync,sessions");
+        return log_usage(options->subcommand, "--accept takes the topics of findings, such as appendfsync,idle");
     if (asprintf(&all, "%s,%s", options->accepted != NULL ? options->accepted : "", optarg) < 0)
         return log_errno("cannot start");
     free(options->accepted);

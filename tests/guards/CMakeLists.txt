@@ -32,6 +32,7 @@ if(MARIADB_FOUND)
   hf_guard_test(mysql mysql sql/test_guard sql/test_open_transactions sql/test_scopes sql/test_servers sql/test_mysql
                 sql/test_begin_end sql/test_protect)
   hf_guard_test(mysql-entries mysql sql/test_entries)
+  hf_guard_test(mysql-sweep mysql sql/test_sweep)
   hf_guard_test(mysql-lock mysql sql/test_lock sql/test_lock_take_over sql/test_work)
   hf_guard_test(mysql-migrations mysql sql/test_migrations)
   hf_guard_test(mysql-replace mysql sql/test_replace)
@@ -46,13 +47,14 @@ if(TARGET example_deposit)
   hf_guard_test(postgresql-copies postgresql sql/test_protected_copies sql/test_protect_manual sql/test_install sql/test_doctor
                 sql/test_bound_rules)
   hf_guard_test(postgresql-entries postgresql sql/test_entries)
+  hf_guard_test(postgresql-sweep postgresql sql/test_sweep)
   hf_guard_test(postgresql-lock postgresql sql/test_lock sql/test_lock_take_over)
   hf_guard_test(postgresql-migrations postgresql sql/test_migrations)
   hf_guard_test(postgresql-production postgresql sql/test_production)
   hf_guard_test(postgresql-take-over postgresql sql/test_take_over)
   list(APPEND env HF_PGBOUNCER=yes)
   hf_guard_test(pgbouncer-lock postgresql sql/test_lock sql/test_lock_take_over)
-  hf_guard_test(pgbouncer-take-over postgresql sql/test_take_over)
+  hf_guard_test(pgbouncer-take-over postgresql sql/test_take_over sql/test_sweep)
   hf_guard_test(pgbouncer postgresql sql/test_guard sql/test_open_transactions sql/test_scopes sql/test_postgresql
                 sql/test_protect)
   hf_test_command(NAME guards-pgbouncer-production TIMEOUT 480 ENV ${env}

@@ -73,19 +73,24 @@ SELECT IF(COUNT(*), 'danger', 'fine'),
        IF(COUNT(*), 'such work has committed halfway, so repair its data, and delete its row from holdfast_done', '')
 FROM holdfast_done WHERE LEFT(request, 15) = '#holdfast-open-' AND expires_at > UTC_TIMESTAMP(3)
 ---- pruning
-SELECT IF(COUNT(*), 'note', 'fine'), IF(COUNT(*), CONCAT('marks that are overdue by more than 2 days: ', COUNT(*)), 'no mark is overdue'),
-       IF(COUNT(*), 'send CALL holdfast_prune() daily', '')
-FROM holdfast_done WHERE expires_at < UTC_TIMESTAMP() - INTERVAL 2 DAY
+-- Pruning follows the calls, so a quiet database always has some old rows.
+SELECT IF(is_behind, 'note', 'fine'), IF(is_behind, CONCAT('marks that are overdue by more than 2 days: ', overdue), 'pruning keeps up with the marks'),
+       IF(is_behind, 'send CALL holdfast_prune() now, and daily if your programs use plain SQL', '')
+FROM (SELECT SUM(is_overdue) AS overdue, SUM(is_overdue) > GREATEST(10000, COUNT(*) / 2) AS is_behind
+      FROM (SELECT expires_at < UTC_TIMESTAMP() - INTERVAL 2 DAY AS is_overdue FROM holdfast_done) marks) counts
 ---- pruning_guards
 -- This is a query of its own, because an application needs no right to this table. A refused guard can leave a row without a time.
-SELECT 'note', CONCAT('guards that are overdue by more than 2 days: ', COUNT(*)), 'send CALL holdfast_prune() daily'
-FROM holdfast_guards WHERE used_s BETWEEN 1 AND UNIX_TIMESTAMP() - 10 * 86400 HAVING COUNT(*) > 0
+SELECT 'note', CONCAT('guards that are overdue by more than 2 days: ', SUM(is_overdue)),
+       'send CALL holdfast_prune() now, and daily if your programs use plain SQL'
+FROM (SELECT used_s BETWEEN 1 AND UNIX_TIMESTAMP() - 10 * 86400 AS is_overdue FROM holdfast_guards) guards
+HAVING SUM(is_overdue) > GREATEST(10000, COUNT(*) / 2)
 ---- holders
-SELECT IF(@silence > 0, 'fine', 'note'),
-       IF(@silence > 0, CONCAT('take-over is on, so a dead or frozen holder blocks its name for ', @silence, ' s, or until its lease ends if that is later'),
-          CONCAT(IF(@silence = 0, 'take-over is off', 'this account cannot take over'), ', so a dead or frozen holder can block a name for ',
-                 COALESCE(/*M! NULLIF(@@global.idle_write_transaction_timeout, 0), NULLIF(@@global.idle_transaction_timeout, 0), */ @@global.wait_timeout), ' s')),
-       CASE WHEN @silence = 0 THEN 'turn it on with CALL holdfast_take_over(30)' WHEN @silence > 0 THEN '' ELSE 'grant it EXECUTE on holdfast_silence' END
+SELECT IF(@silence >= 0, 'fine', 'note'),
+       CASE WHEN @silence > 0 THEN CONCAT('take-over also ends the holder of a transaction lock, once it has been silent for ', @silence, ' s')
+            WHEN @silence = 0 THEN 'take-over ends a holder that has lost a store''s lock, once it has been silent for 5 s'
+            ELSE CONCAT('this account cannot take over, so a dead or frozen holder can block a name for ',
+                        COALESCE(/*M! NULLIF(@@global.idle_write_transaction_timeout, 0), NULLIF(@@global.idle_transaction_timeout, 0), */ @@global.wait_timeout), ' s') END,
+       IF(@silence >= 0, '', 'grant it EXECUTE on holdfast_silence')
 ---- idle
 -- MySQL has only the timeout that also closes the idle connections of a pool.
 SELECT IF(idle_s <= 600, 'fine', 'note'),

@@ -114,28 +114,21 @@ SELECT CASE count(*) WHEN 0 THEN 'fine' ELSE 'danger' END,
        CASE count(*) WHEN 0 THEN '' ELSE 'such work has committed halfway, so repair its data, and delete its row from holdfast_done' END
 FROM holdfast_done WHERE starts_with(request, '#holdfast-open-') AND expires_at > now()
 ---- pruning
-SELECT CASE count(*) WHEN 0 THEN 'fine' ELSE 'note' END,
-       CASE count(*) WHEN 0 THEN 'no row is overdue' || CASE WHEN has_table_privilege('holdfast_done', 'DELETE') AND has_table_privilege('holdfast_guards', 'DELETE')
-                                                             THEN '' ELSE ', but this account lacks DELETE, so another one must prune' END
-                     ELSE 'rows that are overdue by more than 2 days: ' || count(*) END,
-       CASE count(*) WHEN 0 THEN '' ELSE 'send CALL holdfast_prune() daily' END
-FROM (SELECT FROM holdfast_done WHERE expires_at < now() - interval '2 days'
-      UNION ALL SELECT FROM holdfast_guards WHERE used_at < now() - interval '10 days') overdue
+-- Pruning follows the calls, so a quiet database always has some old rows.
+SELECT CASE WHEN is_behind THEN 'note' ELSE 'fine' END,
+       CASE WHEN is_behind THEN 'rows that are overdue by more than 2 days: ' || overdue ELSE 'pruning keeps up' END,
+       CASE WHEN is_behind THEN 'send CALL holdfast_prune() now, and daily if all your transactions are SERIALIZABLE or in autocommit' ELSE '' END
+FROM (SELECT sum(overdue) AS overdue, bool_or(overdue > greatest(10000, total / 2)) AS is_behind
+      FROM (SELECT count(*) FILTER (WHERE expires_at < now() - interval '2 days'), count(*) FROM holdfast_done
+            UNION ALL SELECT count(*) FILTER (WHERE used_at < now() - interval '10 days'), count(*) FROM holdfast_guards) tables (overdue, total)) counts
 ---- holders
--- The driver changes these settings for its own session, and reset_val has what other sessions get. 0 stands for the
--- kernel's keepalive, for which this assumes the defaults of Linux.
-SELECT CASE WHEN takes_over THEN 'fine' ELSE 'note' END,
-       CASE WHEN takes_over THEN format('take-over is on, so a dead or frozen holder blocks its name for %s s, or until its lease ends if that is later', silence_s)
-            WHEN idle_s > 0 THEN format('%s, but the server ends the transaction of a dead or frozen holder after %s s', why, idle_s)
-            ELSE format('%s, so a dead machine can block a name for about %s s, and a frozen process for ever', why, keepalive_s) END,
-       CASE WHEN takes_over THEN '' WHEN silence_s > 0 THEN 'turn track_activities on' ELSE 'turn it on with SELECT holdfast_take_over(30)' END
-FROM (SELECT jsonb_object_agg(name, nullif(reset_val, '0')) AS s FROM pg_settings) settings,
-LATERAL (SELECT (SELECT substring(prosrc FROM '[0-9]+')::int FROM pg_proc WHERE oid = to_regproc('holdfast_silence')) AS silence_s,
-                ceil(least((s->>'idle_in_transaction_session_timeout')::int, (s->>'transaction_timeout')::int) / 1000.0) AS idle_s,
-                coalesce((s->>'tcp_keepalives_idle')::bigint, 7200)
-                    + coalesce((s->>'tcp_keepalives_interval')::bigint, 75) * coalesce((s->>'tcp_keepalives_count')::int, 9) AS keepalive_s) times,
-LATERAL (SELECT silence_s > 0 AND s->>'track_activities' = 'on' AS takes_over,
-                CASE WHEN silence_s > 0 THEN 'take-over cannot watch sessions' ELSE 'take-over is off' END AS why) take_over
+SELECT CASE WHEN is_watched THEN 'fine' ELSE 'note' END,
+       CASE WHEN NOT is_watched THEN 'take-over cannot watch sessions, so a dead or frozen holder can block a name for hours'
+            WHEN silence_s > 0 THEN format('take-over also ends the holder of a transaction lock, once it has been silent for %s s', silence_s)
+            ELSE 'take-over ends a holder that has lost a store''s lock, once it has been silent for 5 s' END,
+       CASE WHEN is_watched THEN '' ELSE 'turn track_activities on' END
+FROM (SELECT reset_val = 'on' AS is_watched FROM pg_settings WHERE name = 'track_activities') settings,
+     (SELECT max(substring(prosrc FROM '[0-9]+')::int) AS silence_s FROM pg_proc WHERE oid = to_regproc('holdfast_silence')) take_over
 ---- sessions
 -- A superuser is taken for an administrator. So is the tables' owner, unless it is connected to this database.
 SELECT 'note', format('take-over cannot end the sessions of %s, which may hold locks too', left(string_agg(rolname, ', ' ORDER BY rolname), 80)),

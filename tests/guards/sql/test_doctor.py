@@ -22,8 +22,8 @@ ON_SERVERS = [
     ("ALTER TABLE account RENAME TO former; CREATE VIEW account AS SELECT * FROM former", "fine rules: former"),
     ("ALTER TABLE account RENAME TO former; CREATE TABLE account AS SELECT * FROM former",
      "danger rules: former: .*made for .*account, which is now another table without a rule.*protect that table"),
-    ("UPDATE holdfast_done SET expires_at = '2020-01-01'", "note pruning: .*overdue.*: 1; .*holdfast_prune"),
-    (f"{CALL} holdfast_take_over(0)", r"note holders: take-over is off.* \d+ s"),
+    ("UPDATE holdfast_done SET expires_at = '2020-01-01'", "fine pruning"),
+    (f"{CALL} holdfast_take_over(0)", "fine holders: .*lost a store's lock.* 5 s"),
 ]
 DAMAGE = {
     "sqlite": [
@@ -44,13 +44,12 @@ DAMAGE = {
         ("ALTER TABLE account DISABLE TRIGGER USER", "danger rules: account: the rule is not in force"),
         ('DROP TRIGGER "holdfast_protect_delete (turn the rule off first)" ON account', "danger rules: .*broken"),
         ("ALTER DATABASE :DBNAME SET holdfast.bypass = true", "danger rules: .*not in force.*holdfast.bypass"),
-        ("SELECT holdfast_take_over(0); ALTER DATABASE :DBNAME SET idle_in_transaction_session_timeout = '2min'",
-         "holders: .* after 120 s"),
+        ("ALTER DATABASE :DBNAME SET track_activities = off", "note holders: .*turn track_activities on"),
     ],
     "mysql": [
         *ON_SERVERS,
         ("DROP PROCEDURE holdfast_close", "danger schema: .*lacks holdfast_close;"),
-        ("DROP PROCEDURE holdfast_join; CREATE PROCEDURE holdfast_join() COMMENT 'revision 01' BEGIN END",
+        ("DROP PROCEDURE holdfast_join; CREATE PROCEDURE holdfast_join() COMMENT 'revision 02' BEGIN END",
          "danger .*altered in holdfast_join;"),
         ("DROP PROCEDURE holdfast_silence; CREATE DEFINER = nobody PROCEDURE holdfast_silence(OUT s INT) BEGIN END",
          "danger rights: .*DEFINER"),

@@ -47,6 +47,24 @@ def test_a_stores_holder_ends_it_too(old, new):
     check_ended(old, new)
 
 
+def test_by_default_no_waiter_ends_it(url, new):
+    take_over(new, 0)
+    new.guard(stamp(5, name="guarded"))
+    holders = {name: Session(url) for name in ("guarded", "fresh")}
+    for name, holder in holders.items():
+        hold(holder, name)
+    time.sleep(7)
+    for name, holder in holders.items():
+        with refused(f"{TIMEOUT}.*no earlier holder of a store's lock"):
+            enter(new, stamp(6, name=name), wait_ms=0)
+        if IS_MYSQL:
+            new("end_silent", digest(name))
+        with refused(TIMEOUT):
+            hold(new, name, wait_ms=100)
+        new.rollback()
+        holder("COMMIT")
+
+
 @without_pooler
 def test_the_manuals_rights_are_enough(new):
     url = new_account(new)

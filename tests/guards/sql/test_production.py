@@ -10,7 +10,8 @@ import pytest
 from database import DIALECT, Session, apply_schema
 from protection import DEPOSIT, IS_MYSQL, OWN_LOCK, doctor, guarded, protect
 from support import HOLDFAST, ROOT, eventually, output, run, stamp
-from test_install import charge, new_database, only
+from test_install import new_database, only
+from test_sweep import EXPIRED, add_marks
 
 
 def dangers(url, *options):
@@ -41,7 +42,7 @@ def account(shop):
 @pytest.fixture
 def shop(tmp_path):
     session = new_database(tmp_path)
-    apply_schema(session.url, output(HOLDFAST, "schema", "--guards", "--take-over", "30s", DIALECT))
+    apply_schema(session.url)
     session("CREATE TABLE account (id INT PRIMARY KEY, balance INT)")
     session("INSERT INTO account VALUES (1, 0)")
     with closing(session.connection):
@@ -54,11 +55,9 @@ def test_each_forgotten_step_fails_only_for_production(shop):
     shop(remedy(shop.url, "idle"))
     assert not dangers(shop.url)
     assert set(dangers(shop.url, "--store", "memory:")) == {"origin"}
-    charge(shop)
-    shop("UPDATE holdfast_done SET expires_at = '2020-01-01'")
-    shop(f"{'CALL' if IS_MYSQL else 'SELECT'} holdfast_take_over(0)")
-    assert set(dangers(shop.url, "--store", "memory:")) == {"origin", "pruning", "holders"}
-    assert set(dangers(shop.url, "--no-store", "--accept", "holder,pruning")) == {"holders"}
+    add_marks(shop, "old", 10_001, EXPIRED)
+    assert set(dangers(shop.url, "--store", "memory:")) == {"origin", "pruning"}
+    assert set(dangers(shop.url, "--store", "memory:", "--accept", "origi,pruning")) == {"origin"}
     assert not dangers(shop.url, "--store", "memory:", "--accept", "holders,origin", "--accept", "pruning")
     assert "danger" not in doctor(shop.url)
 
@@ -126,7 +125,7 @@ def test_the_guard_gets_the_real_stamp(shop):
 
 @only("mysql")
 def test_an_account_that_cannot_read_the_fences_is_no_danger(shop):
-    assert set(dangers(account(shop)[1], "--store", "memory:")) == {"origin", "sessions", "idle"}
+    assert set(dangers(account(shop)[1], "--store", "memory:")) == {"origin", "idle"}
 
 
 @only("mysql")
@@ -136,14 +135,6 @@ def test_a_new_database_is_told_to_install(tmp_path, right):
     apply_schema(shop.url, f"CREATE TABLE account (id INT); CREATE USER {name}; GRANT {right} TO {name};")
     findings = doctor(shop.url.replace("app@", f"{name}@"))
     assert re.search("danger .*; install the schema", findings) and "restore" not in findings
-
-
-@only("postgresql")
-def test_an_account_that_cannot_prune_is_told(shop):
-    name, url = account(shop)
-    assert "lacks DELETE" not in doctor(url)
-    shop(f"REVOKE DELETE ON holdfast_done FROM {name}")
-    assert "lacks DELETE" in doctor(url)
 
 
 def test_a_read_only_database_is_named(shop):
@@ -161,12 +152,13 @@ def test_a_dump_only_puts_the_trial_off(shop):
 
 def test_the_sessions_of_another_account_need_rights(shop):
     name, url = account(shop)
-    assert IS_MYSQL or "sessions" not in dangers(url)
+    assert IS_MYSQL or "note sessions" not in doctor(url)
     account(shop)
-    assert set(dangers(url)) == {"sessions", "idle"}
-    grant = f"GRANT PROCESS, /*M! CONNECTION ADMIN */ /*!80000 CONNECTION_ADMIN */ ON *.* TO {name}"
-    shop(grant if IS_MYSQL else remedy(url, "sessions"))
+    note = re.search("note sessions: .*", doctor(url))[0]
     assert set(dangers(url)) == {"idle"}
+    grant = f"GRANT PROCESS, /*M! CONNECTION ADMIN */ /*!80000 CONNECTION_ADMIN */ ON *.* TO {name}"
+    shop(grant if IS_MYSQL else note.partition(" send ")[2])
+    assert "note sessions" not in doctor(url)
 
 
 @only("postgresql")

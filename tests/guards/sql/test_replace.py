@@ -69,8 +69,8 @@ def test_the_plain_script_names_this_one_and_spares_a_later_revision(shop: Sessi
 
 def test_the_installers_know_each_procedure_that_has_a_revision() -> None:
     revised = re.findall(r"EXISTS holdfast_(\w+)\((?:(?!BEGIN)[\s\S])*COMMENT '(revision \d+)'", schema("mysql"))
-    revision, names = re.search(r"(?s)< '(revision \d+)'.* IN \((.*?)\) AS is_outdated", schema("mysql")).groups()
-    assert sorted(revised) == sorted((name, revision) for name in re.findall(r"\w+", names))
+    lists = re.findall(r"< '(revision \d+)' AND .* IN \(([^)]*)\)", schema("mysql"))
+    assert sorted(revised) == sorted((name, each) for each, names in lists for name in re.findall(r"\w+", names))
 
 
 def test_it_combines_with_the_other_options(shop: Session) -> None:
@@ -132,7 +132,7 @@ def test_other_names_pass_while_it_waits_for_a_transaction(shop: Session) -> Non
 
 def test_the_doctor_tells_a_later_repair_from_damage(shop: Session) -> None:
     [body] = [step for step in re.findall(STEPS, schema("mysql")) if "EXISTS holdfast_prune(" in step]
-    changed = body.replace("8 * 86400", "9 * 86400")
+    changed = body.replace("TRUE", "FALSE")
     later = re.sub(r"revision \d+", "revision 99", changed)
     for text, finding in (changed, "danger schema: the schema was altered in"), (later, "note schema: a later release"):
         shop("DROP PROCEDURE holdfast_prune")

@@ -2,12 +2,14 @@
 """A later holder ends the transaction of a silent one, and no other transaction."""
 
 import os
+import re
 import secrets
 import signal
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from types import SimpleNamespace
+from urllib.parse import urlsplit
 
 import pytest
 from database import DIALECT, LEVELS, Session, apply_schema, blocked, dump
@@ -20,6 +22,13 @@ VERB = "CALL" if DIALECT == "mysql" else "SELECT"
 LONG_MS = 60_000
 PAST_SILENCE_MS = 3000 if DIALECT == "mysql" else 1500  # MySQL's clock counts whole seconds
 TIMEOUT = "(?i)lock (wait )?timeout"
+RIGHTS = {
+    "mysql": ["SELECT ON holdfast_guards", *(f"EXECUTE ON PROCEDURE holdfast_{name}" for name in ("end_silent", "silence"))],
+    "postgresql": [
+        *(f"SELECT ON {name}" for name in ("pg_locks", "pg_stat_activity")),
+        *(f"EXECUTE ON FUNCTION {name}" for name in ("pg_terminate_backend", "holdfast_await_name")),
+    ],
+}
 
 
 def without_pooler(test):
@@ -139,10 +148,26 @@ def test_only_a_later_holder_ends_a_transaction(old, new, fence):
     check_spared(old, new, stamp(fence), "no earlier holder")
 
 
-def test_nothing_is_ended_after_it_is_turned_off(old, new):
+def test_by_default_a_holder_that_has_lost_its_lock_is_ended(old, new):
     hold(old, stamp(1))
     take_over(new, 0)  # it does not wait for that transaction
-    check_spared(old, new, stamp(2))
+    assert re.search(r"take-over has ended .* silent for ([5-9]|\d\d) s", enter(new, stamp(2)))
+    check_ended(old, new)
+
+
+@without_pooler
+@pytest.mark.parametrize("right", RIGHTS[DIALECT])
+def test_an_account_without_a_right_for_it_gets_the_ordinary_timeout(tmp_path, right):
+    owner = new_database(tmp_path)
+    apply_schema(owner.url)
+    take_over(owner, 1)
+    owner("CREATE TABLE account AS SELECT 1 AS id, 0 AS balance")
+    url = new_account(owner)
+    owner(f"REVOKE {right} FROM {urlsplit(url).username if DIALECT == 'mysql' else 'PUBLIC'}")
+    old, later = Session(url), Session(url)
+    hold(old, *sorted(stamp(1, name=f"account:{number}") for number in range(20)))
+    check_spared(old, later, stamp(2))
+    enter(later, stamp(2))
 
 
 def test_the_whole_silence_must_pass(old, new):
@@ -305,7 +330,7 @@ def test_many_names_do_not_fill_the_table_of_locks(old, new):
 
 
 @only("postgresql")
-def test_only_a_key_without_a_lock_gets_the_keepalive(new):
+def test_only_a_transaction_lock_and_a_key_without_a_lock_get_the_keepalive(new):
     def keepalive(part):
         return int(new(f"SHOW tcp_keepalives_{part}")[0][0])
 
@@ -313,14 +338,17 @@ def test_only_a_key_without_a_lock_gets_the_keepalive(new):
         return keepalive("idle") + keepalive("interval") * keepalive("count")
 
     usual = seconds_to_notice()
-    for silence, stamps, expected in (30, "-", 30), (0, "-", usual), (86400, "-", 86400), (30, stamp(1), usual):
+    for silence, stamps, expected in (60, "-", 60), (0, "-", 30), (86400, "-", usual), (30, stamp(1), usual):
         take_over(new, silence)
         new.begin()
         new("open", "0" * 32, stamps, "aa", "-", 1, 0)
         assert seconds_to_notice() == expected
         new("guard", stamp(1))
         assert seconds_to_notice() == usual
+        new("lock", "other", 0)
+        assert seconds_to_notice() == min(usual, silence or 30)
         new.rollback()
+        assert seconds_to_notice() == usual
 
 
 @only("postgresql")
@@ -359,7 +387,7 @@ def test_the_setting_leaves_the_schema_current(new):
 
 
 @only("mysql")
-def test_it_can_be_turned_on_while_a_name_is_blocked(url, old, new):
+def test_it_can_be_set_while_a_name_is_blocked(url, old, new):
     take_over(new, 0)
     hold(old, stamp(1))
     waiter = Session(url)

@@ -55,7 +55,7 @@ END
 CREATE PROCEDURE IF NOT EXISTS holdfast_begin(nonce VARBINARY(255), stamps LONGBLOB, hex_key LONGBLOB, digest VARBINARY(255),
                                               span_ms BIGINT, wait_ms BIGINT, raises BOOLEAN)
 SQL SECURITY INVOKER
-COMMENT 'revision 01'
+COMMENT 'revision 02'
 BEGIN
     DECLARE deadline DATETIME(3) DEFAULT UTC_TIMESTAMP(3) + INTERVAL LEAST(wait_ms, 100000000000) * 1000 MICROSECOND;
     DECLARE next_stamp INT DEFAULT 1;
@@ -76,31 +76,28 @@ BEGIN
         BEGIN
             DECLARE mine VARBINARY(88) DEFAULT SUBSTRING_INDEX(SUBSTR(stamps, next_stamp, 88), ',', 1);
             DECLARE ended, message VARCHAR(255) CHARACTER SET utf8mb4;
-            -- The first wait lasts a second. Its error tells whether take-over is on.
+            -- A transaction cannot see who blocks it. So after a second this rolls back, and fails with LK008 once the guard is free.
             DECLARE EXIT HANDLER FOR 1205 BEGIN
-                GET DIAGNOSTICS CONDITION 1 message = RETURNED_SQLSTATE;
-                IF message = '45205' OR @@innodb_rollback_on_timeout THEN
-                    -- A transaction cannot see who blocks it. So this rolls back, and fails with LK008 once the guard is free.
-                    LOOP
-                        ROLLBACK AND NO CHAIN NO RELEASE;
+                LOOP
+                    ROLLBACK AND NO CHAIN NO RELEASE;
+                    BEGIN
+                        DECLARE EXIT HANDLER FOR 1370
+                            SET @holdfast_ended = NULL, @holdfast_obstacle = 'this account lacks EXECUTE on holdfast_end_silent';
                         CALL holdfast_end_silent(stamps);
-                        SET ended = COALESCE(ended, @holdfast_ended);
-                        IF @holdfast_ended IS NULL AND UTC_TIMESTAMP(3) >= deadline THEN
-                            SET message = LEFT(CONCAT_WS('; ', 'Lock wait timeout', COALESCE(ended, CONCAT('take-over is on, but ', @holdfast_obstacle))), 128);
-                            START TRANSACTION READ ONLY;
-                            SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1205, MESSAGE_TEXT = message;
-                        END IF;
-                        BEGIN
-                            DECLARE EXIT HANDLER FOR 1205 BEGIN END;
-                            START TRANSACTION READ WRITE;
-                            CALL holdfast_join(mine, 1000);
-                            CALL holdfast_refuse('LK008', LEFT(COALESCE(ended, 'this transaction has waited for another; begin it again'), 112));
-                        END;
-                    END LOOP;
-                ELSEIF UTC_TIMESTAMP(3) >= deadline THEN
-                    RESIGNAL;
-                END IF;
-                CALL holdfast_join(mine, TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(3), deadline) DIV 1000);
+                    END;
+                    SET ended = COALESCE(ended, @holdfast_ended);
+                    IF @holdfast_ended IS NULL AND UTC_TIMESTAMP(3) >= deadline THEN
+                        SET message = LEFT(CONCAT_WS('; ', 'Lock wait timeout', COALESCE(ended, CONCAT('take-over is on, but ', @holdfast_obstacle))), 128);
+                        START TRANSACTION READ ONLY;
+                        SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1205, MESSAGE_TEXT = message;
+                    END IF;
+                    BEGIN
+                        DECLARE EXIT HANDLER FOR 1205 BEGIN END;
+                        START TRANSACTION READ WRITE;
+                        CALL holdfast_join(mine, 1000);
+                        CALL holdfast_refuse('LK008', LEFT(COALESCE(ended, 'this transaction has waited for another; begin it again'), 112));
+                    END;
+                END LOOP;
             END;
             CALL holdfast_join(mine, LEAST(wait_ms, 1000));
         END;

@@ -1,19 +1,23 @@
 -- The guard. It writes the name's row, and so locks it until the transaction ends.
 
 -- A refusal leaves the transaction open. It waits at most wait_ms for another transaction, rounded up to whole seconds.
--- MySQL's shortest wait is one, and MariaDB's none.
+-- MySQL's shortest wait is one. MariaDB's is none, except during pruning, which locks the rows of free names.
 --
 -- It signs the row with its connection, so that take-over can find the holder. The signature is in `uses`: from the
 -- highest bit down, 5 bits count the signatures, 32 are the connection, and 26 count the guards. The server's name is
 -- mixed in, so that a row which is being replicated names no connection here.
 CREATE PROCEDURE IF NOT EXISTS holdfast_join(mine VARCHAR(255) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin, wait_ms BIGINT)
-COMMENT 'revision 01'
+COMMENT 'revision 02'
 BEGIN
     DECLARE digest VARBINARY(128) DEFAULT SUBSTR(mine, 5, 32);
     DECLARE own_wait BIGINT DEFAULT @@innodb_lock_wait_timeout;
     DECLARE signature BIGINT DEFAULT (CONNECTION_ID() ^ CRC32(CONCAT(@@hostname, @@port))) & 4294967295;
     DECLARE seen BIGINT;
-    DECLARE EXIT HANDLER FOR 1205 BEGIN SET innodb_lock_wait_timeout = own_wait; CALL holdfast_refuse_timeout(); END;
+    DECLARE EXIT HANDLER FOR 1205 BEGIN
+        SET innodb_lock_wait_timeout = own_wait;
+        SIGNAL SQLSTATE '45205' SET MYSQL_ERRNO = 1205, MESSAGE_TEXT =
+            'Lock wait timeout exceeded; take-over is on, but needs CALL holdfast_end_silent(...) outside this transaction';
+    END;
     DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN SET innodb_lock_wait_timeout = own_wait; RESIGNAL; END;
 
     IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
@@ -26,7 +30,8 @@ BEGIN
     END IF;
 
     -- This locks the row and leaves it unchanged. FOR UPDATE would lock the gap of a missing row, and so other names.
-    SET innodb_lock_wait_timeout = CAST(LEAST(GREATEST(CEIL(COALESCE(wait_ms, 0) / 1000), 1 /*M! - 1 */), 100000000) AS UNSIGNED);
+    SET innodb_lock_wait_timeout = CAST(IF(wait_ms > 0, LEAST(CEIL(wait_ms / 1000), 100000000),
+                                           1 /*M! - IS_FREE_LOCK(CONCAT('holdfast_prune_', CRC32(DATABASE()))) */) AS UNSIGNED);
     INSERT INTO holdfast_guards VALUES (digest, LEFT(X'00', 0), 0, 0) ON DUPLICATE KEY UPDATE uses = uses;
     SET innodb_lock_wait_timeout = own_wait;
     -- The SELECT reads the transaction's snapshot. The UPDATE reads the newest row.

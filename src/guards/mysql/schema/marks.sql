@@ -5,6 +5,7 @@
 -- as on PostgreSQL, unless a stored mark has the key itself.
 CREATE PROCEDURE IF NOT EXISTS holdfast_write_mark(nonce CHAR(32) CHARACTER SET ascii, hex_key LONGBLOB, digest LONGBLOB, span_ms BIGINT,
                                                    wait_ms BIGINT, OUT job VARBINARY(2048), OUT state LONGTEXT CHARACTER SET ascii)
+COMMENT 'revision 02'
 BEGIN
     DECLARE called_at DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
     DECLARE own_wait BIGINT DEFAULT @@innodb_lock_wait_timeout;
@@ -30,7 +31,8 @@ BEGIN
         SET job = CONCAT(_ascii'#holdfast-sha256-', CONVERT(SHA2(job, 256) USING ascii));
     END IF;
 
-    SET innodb_lock_wait_timeout = CAST(LEAST(GREATEST(CEIL(wait_ms / 1000), 1 /*M! - 1 */), 100000000) AS UNSIGNED);
+    SET innodb_lock_wait_timeout = CAST(IF(wait_ms > 0, LEAST(CEIL(wait_ms / 1000), 100000000),
+                                           1 /*M! - IS_FREE_LOCK(CONCAT('holdfast_prune_', CRC32(DATABASE()))) */) AS UNSIGNED);
     INSERT INTO holdfast_done VALUES (job, LEFT(X'00', 0), NULL, 0, called_at) ON DUPLICATE KEY UPDATE keep_ms = keep_ms;
     SET innodb_lock_wait_timeout = own_wait;
     UPDATE holdfast_done

@@ -2,9 +2,10 @@
 
 -- Fails if the tables were dropped, unless the table holdfast_afresh allows new ones. Once they exist, it drops that table.
 -- The last call gets the list of existing.sql. It also fails for an outdated procedure, and for a missing definer: a dump
--- names the account that has created the procedures, which another server may lack.
+-- names the account that has created the procedures, which another server may lack. Finally it prunes a little.
 CREATE PROCEDURE IF NOT EXISTS holdfast_check_schema(existing TEXT CHARACTER SET ascii)
 SQL SECURITY INVOKER
+COMMENT 'revision 02'
 BEGIN
     DECLARE was_installed, is_afresh, has_tables BOOLEAN;
     DECLARE message VARCHAR(128) CHARACTER SET utf8mb4;
@@ -39,6 +40,12 @@ BEGIN
             'holdfast LK017: some procedures are outdated; apply the script of: holdfast schema --guards --replace mysql';
     END IF;
     COMMIT; -- as the schema's other statements do, if autocommit is off
+    IF existing IS NOT NULL THEN
+        BEGIN
+            DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN END;
+            CALL holdfast_sweep();
+        END;
+    END IF;
 END
 ----
 CALL holdfast_check_schema(NULL)

@@ -1,13 +1,14 @@
 -- Take-over: its setting, and how a waiter ends a silent holder.
 
--- The setting of take-over, or 0 if that is off.
+-- The setting of take-over. 0 is the default: 5 seconds for the holder of a store's lock, whose loss a higher fence proves,
+-- and no take-over from the holder of a transaction lock, which may be healthy.
 CREATE PROCEDURE IF NOT EXISTS holdfast_silence(OUT silence_s INT)
 BEGIN
     DECLARE EXIT HANDLER FOR 1142, 1146 SET silence_s = 0;
     SELECT COALESCE(MAX(seconds), 0) INTO silence_s FROM holdfast_take_over;
 END
 ----
--- Raises the error for a wait that has ended. It reads no row, and so does not fix the transaction's snapshot.
+-- Raises the error for a transaction lock whose wait has ended. It reads no row, and so does not fix the transaction's snapshot.
 CREATE PROCEDURE IF NOT EXISTS holdfast_refuse_timeout()
 BEGIN
     DECLARE is_on BOOLEAN;
@@ -19,23 +20,23 @@ BEGIN
         'Lock wait timeout exceeded; take-over is on, but needs CALL holdfast_end_silent(...) outside this transaction';
 END
 ----
--- Lets a later holder end a transaction that has been silent for this many seconds. 0 turns that off.
+-- Lets a waiter end any holder that has been silent for this many seconds, also that of a transaction lock.
 CREATE PROCEDURE IF NOT EXISTS holdfast_take_over(silence_s DOUBLE)
 SQL SECURITY INVOKER
-COMMENT 'revision 01'
+COMMENT 'revision 02'
 BEGIN
     DECLARE present_s INT;
     DECLARE own_wait BIGINT DEFAULT @@lock_wait_timeout;
     DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN SET lock_wait_timeout = own_wait; RESIGNAL; END;
 
     IF (silence_s BETWEEN 0 AND 86400 AND silence_s = ROUND(silence_s)) IS NOT TRUE THEN
-        CALL holdfast_refuse('LK003', 'pass the silence in whole seconds, from 1 to 86400, or 0 to turn take-over off');
+        CALL holdfast_refuse('LK003', 'pass the silence in whole seconds, from 1 to 86400, or 0 for the default');
     END IF;
     CALL holdfast_silence(present_s);
     IF silence_s = 0 AND present_s > 0 THEN
         DELETE FROM holdfast_take_over WHERE id = 1;
         BEGIN
-            DECLARE CONTINUE HANDLER FOR 1205 BEGIN END; -- a transaction has the table in use, but an empty one ends nothing
+            DECLARE CONTINUE HANDLER FOR 1205 BEGIN END; -- a transaction has the table in use, but an empty one means the default
             SET lock_wait_timeout = 2;
             DROP TABLE IF EXISTS holdfast_take_over;
             SET lock_wait_timeout = own_wait;
@@ -55,16 +56,21 @@ END
 ----
 -- Ends silent holders, with the rights of its caller. For a stamp in the list, those are the holders with a lower fence. For
 -- a digest, it is the holder of that transaction lock. @holdfast_ended then says what it has ended, or is NULL, and
--- @holdfast_obstacle says why it has spared a transaction. If take-over is off, both are NULL.
+-- @holdfast_obstacle says why it has spared a transaction. For digests, both are NULL unless there is a setting.
 CREATE PROCEDURE IF NOT EXISTS holdfast_end_silent(wanted LONGBLOB)
 SQL SECURITY INVOKER
-COMMENT 'revision 01'
+COMMENT 'revision 02'
 BEGIN
     DECLARE width INT DEFAULT IF(LEFT(wanted, 4) = 'hs1-', 88, 33);
     DECLARE next_item INT DEFAULT 1;
     DECLARE digest VARBINARY(32);
     DECLARE silence_s, silent_s, first_read, pending, second_read, blocker BIGINT;
     DECLARE address VARCHAR(40) CHARACTER SET utf8mb4;
+    DECLARE ends_transaction_locks BOOLEAN;
+    DECLARE EXIT HANDLER FOR 1142, 1143, 1370 BEGIN
+        ROLLBACK AND NO CHAIN NO RELEASE;
+        SET @holdfast_ended = NULL, @holdfast_obstacle = 'this account lacks SELECT on holdfast_guards, or EXECUTE on holdfast_silence';
+    END;
     DECLARE EXIT HANDLER FOR 1568 CALL holdfast_refuse('LK003', 'call holdfast_end_silent outside a transaction');
 
     IF ((LENGTH(wanted) + 1) MOD width = 0) IS NOT TRUE THEN
@@ -74,8 +80,10 @@ BEGIN
     START TRANSACTION;
     CALL holdfast_silence(silence_s);
     ROLLBACK AND NO CHAIN NO RELEASE;
-    SET @holdfast_ended = NULL, @holdfast_obstacle = IF(silence_s = 0, NULL, IF(width = 88,
-        'it has found no earlier holder that has signed its guard', 'the holder has the name from a store, or from a call that failed or was undone'));
+    SET ends_transaction_locks = silence_s > 0, silence_s = IF(silence_s = 0 AND width = 88, 5, silence_s);
+    SET @holdfast_ended = NULL, @holdfast_obstacle = CASE
+        WHEN width = 88 THEN CONCAT('it has found no earlier holder ', IF(ends_transaction_locks, 'that has signed its guard', 'of a store''s lock'))
+        WHEN ends_transaction_locks THEN 'the holder has the name from a store, or from a call that failed or was undone' END;
     WHILE silence_s > 0 AND next_item < LENGTH(wanted) DO
         -- It reads the committed row twice, because a commit between two reads would look like an open transaction.
         SET digest = SUBSTR(wanted, next_item + IF(width = 88, 4, 0), 32);
@@ -85,9 +93,9 @@ BEGIN
         ROLLBACK AND NO CHAIN NO RELEASE;
         SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED;
         START TRANSACTION;
-        SELECT MAX(uses) INTO pending FROM holdfast_guards WHERE name = digest AND IF(width = 88,
-            LEFT(stamp, 56) < SUBSTR(wanted, next_item, 56) AND uses >> 58 <> first_read >> 58,
-            LENGTH(stamp) = 0 OR SUBSTR(stamp, 72) = _binary'ffffffffffffffff');
+        SELECT MAX(uses) INTO pending FROM holdfast_guards WHERE name = digest
+            AND IF(LENGTH(stamp) = 0 OR SUBSTR(stamp, 72) = _binary'ffffffffffffffff', ends_transaction_locks, width = 88)
+            AND (width = 33 OR LEFT(stamp, 56) < SUBSTR(wanted, next_item, 56) AND uses >> 58 <> first_read >> 58);
         ROLLBACK AND NO CHAIN NO RELEASE;
         SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
         START TRANSACTION;

@@ -67,6 +67,7 @@ END
 ----
 -- Locks the rows, and signs them as holdfast_join does. It makes their stamps stale, except for those of this transaction.
 CREATE PROCEDURE IF NOT EXISTS holdfast_begin_work(tag VARBINARY(255), digests LONGBLOB, stamps LONGBLOB, wait_ms BIGINT, permits INT)
+COMMENT 'revision 02'
 BEGIN
     DECLARE deadline DATETIME(3) DEFAULT UTC_TIMESTAMP(3) + INTERVAL LEAST(wait_ms, 100000000000) * 1000 MICROSECOND;
     DECLARE next_digest INT DEFAULT 1;
@@ -82,7 +83,7 @@ BEGIN
             END;
         END IF;
         IF failure = 1020 THEN -- MariaDB may notice an old snapshot by itself
-            CALL holdfast_refuse('LK008', 'the snapshot of this transaction has missed a holder of the lock; use READ COMMITTED, or retry');
+            CALL holdfast_refuse('LK008', 'the snapshot of this transaction has missed a holder of the lock; retry with the lock before any read');
         ELSEIF failure = 1205 AND @@innodb_rollback_on_timeout THEN
             CALL holdfast_refuse('LK008', 'the server has rolled this transaction back while it waited for another; retry it');
         ELSEIF failure = 1205 THEN
@@ -111,7 +112,8 @@ BEGIN
             DECLARE CONTINUE HANDLER FOR 1105, 1235 BEGIN END; -- Galera may refuse named locks
             SET digest = SUBSTR(digests, next_digest, 32), next_digest = next_digest + 33,
                 @holdfast_turnstile = CONCAT('holdfast_', CRC32(DATABASE()), '_', HEX(UNHEX(digest))),
-                innodb_lock_wait_timeout = CAST(LEAST(GREATEST(CEIL(wait_ms / 1000), 1 /*M! - 1 */), 100000000) AS UNSIGNED);
+                innodb_lock_wait_timeout = CAST(IF(wait_ms > 0, LEAST(CEIL(wait_ms / 1000), 100000000),
+                                                   1 /*M! - IS_FREE_LOCK(CONCAT('holdfast_prune_', CRC32(DATABASE()))) */) AS UNSIGNED);
             SET has_turn = GET_LOCK(@holdfast_turnstile, 0);
             IF NOT has_turn AND (LOCATE(digest, stamps) > 0) IS NOT TRUE THEN -- a holder that re-enters need not pause
                 waiting: BEGIN
@@ -121,7 +123,8 @@ BEGIN
                     REPEAT
                         -- The pause lets an INSERT finish, because FOR UPDATE would lock the gap of a missing row.
                         SET wait_ms = SLEEP(0.005) + TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(3), deadline) DIV 1000,
-                            innodb_lock_wait_timeout = CAST(LEAST(GREATEST(CEIL(wait_ms / 1000), 1 /*M! - 1 */), 100000000) AS UNSIGNED);
+                            innodb_lock_wait_timeout = CAST(IF(wait_ms > 0, LEAST(CEIL(wait_ms / 1000), 100000000),
+                                                               1 /*M! - IS_FREE_LOCK(CONCAT('holdfast_prune_', CRC32(DATABASE()))) */) AS UNSIGNED);
                         IF GET_LOCK(@holdfast_turnstile, 0) THEN
                             LEAVE waiting;
                         END IF;

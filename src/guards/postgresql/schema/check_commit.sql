@@ -1,4 +1,4 @@
--- The triggers that refuse autocommit, and a commit in the middle of the work.
+-- The triggers that refuse autocommit and a commit in the middle of the work, and that prune.
 
 -- The time of the client's message, if that is a single statement which calls Holdfast directly. A commit within
 -- the same message is autocommit. A script or a function of the user's may rightly guard, work and commit in one message.
@@ -32,6 +32,23 @@ BEGIN
         IF clock_timestamp() - NEW.used_at > interval '1 ms' AND current_schema() IS NOT NULL THEN
             INSERT INTO holdfast_guards VALUES (NEW.name, NEW.stamp, clock_timestamp())
             ON CONFLICT (name) DO UPDATE SET used_at = excluded.used_at;
+        END IF;
+    END IF;
+    -- One row in 256 prunes. The pruned rows stay locked until the transaction ends, so this must be its very last step:
+    -- the UPDATE fires this trigger once more, after all other deferred checks, which may wait. At SERIALIZABLE, the reads
+    -- would make other transactions fail.
+    IF hashtextextended(NEW.name, txid_current()) & 255 = 0 THEN
+        IF current_query() COLLATE "C" ~* E'(^|;|\\*/)\\s*commit\\M[^;]*[;\\s]*$|^\\s*end[;\\s]*$' AND current_query() !~* E'set\\s+constraints'
+           AND current_setting('transaction_isolation') <> 'serializable' AND current_schema() IS NOT NULL THEN
+            BEGIN
+                IF NEW.alone_at = '-infinity' THEN
+                    PERFORM holdfast_sweep(TG_TABLE_SCHEMA);
+                ELSE
+                    EXECUTE format('UPDATE %s SET alone_at = $1 WHERE name = $2', TG_RELID::regclass) USING timestamptz '-infinity', NEW.name;
+                END IF;
+            EXCEPTION WHEN OTHERS THEN
+                RAISE DEBUG 'holdfast: this commit does not prune: %', SQLERRM;
+            END;
         END IF;
     END IF;
     RETURN NULL;

@@ -21,7 +21,7 @@ BEGIN
         AND mine COLLATE "C" ~ '^hs1-[0-9a-f]+-0*[1-9][0-9]*-[0-9]+-[0-9a-f]+$') IS NOT TRUE THEN
         PERFORM holdfast_refuse('LK003', 'not a stamp: pass the text of hf_stamp(), lock.stamp or HOLDFAST_STAMP');
     END IF;
-    is_announced := holdfast_silence() > 0 AND holdfast_announce(mine);
+    is_announced := holdfast_announce(mine);
 
     -- The usual case: the grant is recent, and its predecessor had finished when this transaction began.
     IF holdfast_is_recent(mine) THEN
@@ -58,7 +58,10 @@ DECLARE
 BEGIN
     IF mine COLLATE "C" LIKE 'hs1-________________________________-___________________-_____________-________________'
        AND mine COLLATE "C" ~ '^hs1-[0-9a-f]+-0*[1-9][0-9]*-[0-9]+-[0-9a-f]+$' THEN
-        is_announced := holdfast_silence() > 0 AND holdfast_announce(mine);
+        is_announced := holdfast_announce(mine);
+        IF is_announced AND wait_ms < 1000 THEN -- the name is free, but its row may be being pruned
+            wait := holdfast_limit_wait(1000);
+        END IF;
         INSERT INTO holdfast_guards AS g
         SELECT substr(mine, 5, 32), mine, clock_timestamp(), holdfast_alone_at() WHERE holdfast_is_recent(mine)
         ON CONFLICT (name) DO UPDATE SET stamp = mine, used_at = excluded.used_at, alone_at = excluded.alone_at

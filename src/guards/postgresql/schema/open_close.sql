@@ -22,8 +22,18 @@ LANGUAGE plpgsql SET lock_timeout = 0 SET enable_seqscan = off AS $$
 DECLARE
     wait text := holdfast_limit_wait(wait_ms);
     span interval := keep_ms * interval '1 ms';
-    tcp  text := holdfast_keep_alive();
+    tcp  text;
 BEGIN
+    IF coalesce(current_setting('holdfast.announced', true), '') = '' THEN -- the transaction has no lock
+        tcp := set_config('holdfast.announced', '0', true) || holdfast_keep_alive();
+    END IF;
+    -- The key may be free while its row is being pruned. At SERIALIZABLE, a read would make other keys conflict.
+    IF wait_ms < 1000 THEN
+        IF (CASE WHEN current_setting('transaction_isolation') = 'serializable' THEN true
+                 ELSE EXISTS (SELECT FROM holdfast_done WHERE name = job AND expires_at < clock_timestamp()) END) THEN
+            wait := holdfast_limit_wait(1000);
+        END IF;
+    END IF;
     INSERT INTO holdfast_done AS d
     VALUES (job, '#holdfast-open-' || nonce || digest, '', span, clock_timestamp() + span, holdfast_alone_at())
     ON CONFLICT (name) DO UPDATE
@@ -48,8 +58,10 @@ CREATE OR REPLACE FUNCTION holdfast_open(nonce text, stamps text, hex_key text, 
 RETURNS text LANGUAGE plpgsql AS $$
 DECLARE
     began timestamptz := clock_timestamp();
+    mine  text[] := string_to_array(nullif(stamps, '-'), ',');
     stamp text;
     state text := 'run';
+    done  text; -- an assignment is cheaper than PERFORM
 BEGIN
     IF (length(nonce) = 32 AND nonce ~ '^[0-9a-f]+$' AND stamps <> '' AND (stamps <> '-' OR hex_key <> '-')
         AND hex_key ~ '^(-|[0-9a-f]+)$' AND (hex_key = '-' OR length(hex_key) % 2 = 0) AND length(hex_key) <= 4096
@@ -57,15 +69,18 @@ BEGIN
         PERFORM holdfast_refuse('LK003', 'pass a nonce, stamps or a key of 1 to 2048 bytes, a request, keep_ms from 1 to 10^14, and wait_ms');
     END IF;
     SET CONSTRAINTS holdfast_at_commit DEFERRED;
-    FOR stamp IN SELECT s FROM unnest(string_to_array(nullif(stamps, '-'), ',')) s ORDER BY s COLLATE "C" LOOP
-        PERFORM holdfast_join(stamp, wait_ms - holdfast_ms_since(began));
+    IF cardinality(mine) > 1 THEN
+        mine := ARRAY(SELECT s FROM unnest(mine) s ORDER BY s COLLATE "C");
+    END IF;
+    FOREACH stamp IN ARRAY coalesce(mine, '{}') LOOP
+        done := holdfast_join(stamp, wait_ms - holdfast_ms_since(began));
     END LOOP;
     IF hex_key <> '-' THEN
         state := holdfast_open_mark(nonce, holdfast_mark_name(hex_key), replace(digest, '-', ''), keep_ms,
                                     wait_ms - holdfast_ms_since(began));
     END IF;
     IF state = 'run' THEN
-        PERFORM set_config('holdfast.scopes', concat(nonce, hex_key, ';', current_setting('holdfast.scopes', true)), true);
+        done := set_config('holdfast.scopes', concat(nonce, hex_key, ';', current_setting('holdfast.scopes', true)), true);
     END IF;
     RETURN 'hf1:' || nonce || ':' || state;
 END $$;
@@ -103,6 +118,6 @@ BEGIN
     IF hex_key <> '-' THEN
         PERFORM holdfast_close_mark(nonce, holdfast_mark_name(hex_key), hex_result);
     END IF;
-    PERFORM set_config('holdfast.scopes', substr(scopes, length(scope) + 1), true);
+    scopes := set_config('holdfast.scopes', substr(scopes, length(scope) + 1), true);
     RETURN 'hf1:' || nonce || ':closed';
 END $$;

@@ -6,6 +6,6 @@
             is_own, is_recent, join, keep_alive, limit_wait, lock, lock_of, lock_rows, lock_tables, lock_until,
             locks_for, mark_name, may_update, may_update_in, may_write, may_write_in, ms_since, note_bound_pass,
             note_pass, note_passes, once, open, open_mark, pass_unannounced, prepare_first_rule, protect, protect_bound,
-            protected, prune, record_rule, refuse, schema_digest, set_note_triggers, set_rule, silence, take_over,
-            try_once, unguarded
+            protected, prune, record_rule, refuse, schema_digest, set_note_triggers, set_rule, silence, sweep,
+            take_over, try_once, unguarded
         }'::text[])

@@ -1,17 +1,18 @@
 -- Take-over. Its setting is this function, which the planner turns into a constant. So a guard reads no table for it,
--- and a change waits for no transaction.
+-- and a change waits for no transaction. 0 is the default: 5 seconds for the holder of a store's lock, whose loss a higher
+-- fence proves, and no take-over from the holder of a transaction lock, which may be healthy.
 IF to_regproc(format('%s.holdfast_silence', here::regnamespace)) IS NULL THEN
     CREATE OR REPLACE FUNCTION holdfast_silence() RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT 0';
 END IF;
 
--- Lets a later holder end a transaction that has been silent for this many seconds. 0 turns that off.
+-- Lets a waiter end any holder that has been silent for this many seconds, also that of a transaction lock.
 CREATE OR REPLACE FUNCTION holdfast_take_over(seconds numeric) RETURNS int LANGUAGE plpgsql AS $$
 DECLARE
     guard pg_proc;
 BEGIN
     SELECT * INTO guard FROM pg_proc WHERE oid = 'holdfast_guard(text)'::regprocedure;
     IF (seconds BETWEEN 0 AND 86400 AND seconds = round(seconds)) IS NOT TRUE THEN
-        PERFORM holdfast_refuse('LK003', 'pass the silence in whole seconds, from 1 to 86400, or 0 to turn take-over off');
+        PERFORM holdfast_refuse('LK003', 'pass the silence in whole seconds, from 1 to 86400, or 0 for the default');
     ELSIF seconds > 0 AND strpos(guard.prosrc, 'holdfast_announce') = 0 THEN
         PERFORM holdfast_refuse('LK003', 'an older Holdfast has put its own routines back; install the schema of the guards again');
     ELSIF seconds <> holdfast_silence() THEN
@@ -29,7 +30,7 @@ CREATE OR REPLACE FUNCTION holdfast_fence_base(name_key bigint, part int) RETURN
 $$;
 
 -- The process that has announced this name with a lower fence, or NULL. Any other lock that happens to lie in the same
--- range can only make that fence seem higher. A transaction lock has the fence 0, which is lower for every waiter.
+-- range can only make that fence seem higher. A transaction lock has the fence 0, which counts only with a setting.
 CREATE OR REPLACE FUNCTION holdfast_earlier_holder(name_key bigint, mine text) RETURNS int LANGUAGE sql AS $$
     SELECT pid
     FROM pg_locks, LATERAL (SELECT classid::bigint << 32 | objid::bigint AS key) keys,
@@ -39,7 +40,8 @@ CREATE OR REPLACE FUNCTION holdfast_earlier_holder(name_key bigint, mine text) R
     GROUP BY pid
     HAVING bool_or(key = name_key)
        AND max(key - high) FILTER (WHERE key BETWEEN high AND high + 9999999999) * 1e10
-           + max(key - low) FILTER (WHERE key BETWEEN low AND low + 9999999999) < greatest(substr(mine, 38, 19)::numeric, 1)
+           + max(key - low) FILTER (WHERE key BETWEEN low AND low + 9999999999)
+           BETWEEN (holdfast_silence() = 0)::int AND greatest(substr(mine, 38, 19)::numeric - 1, 0)
 $$;
 
 -- Ends the process if it has waited this long for its client. Otherwise it says why not, and when to look again. The
@@ -97,6 +99,7 @@ DECLARE
     deadline timestamptz := clock_timestamp() + nullif(current_setting('lock_timeout')::interval, '0');
     -- The server would not notice a deadlock in a shorter wait.
     pause    interval := current_setting('deadlock_timeout')::interval + interval '200 ms';
+    silence  int := coalesce(nullif(holdfast_silence(), 0), 5);
     blocker  int;
     ended    int;
     obstacle text;
@@ -111,15 +114,15 @@ BEGIN
             PERFORM pg_advisory_xact_lock(name_key);
             RETURN;
         END IF;
-        pause := greatest(pause, holdfast_silence() * interval '1 s' / 3);
+        pause := greatest(pause, silence * interval '1 s' / 3);
     END IF;
     LOOP
         blocker := holdfast_earlier_holder(name_key, mine);
         due := NULL;
-        IF blocker IS NULL OR holdfast_silence() = 0 THEN
+        IF blocker IS NULL THEN
             obstacle := NULL;
         ELSIF blocker IS DISTINCT FROM ended THEN
-            SELECT * INTO worked, obstacle, due FROM holdfast_end_if_silent(blocker, holdfast_silence(), worked);
+            SELECT * INTO worked, obstacle, due FROM holdfast_end_if_silent(blocker, silence, worked);
             IF obstacle IS NULL THEN
                 ended := blocker;
                 obstacle := 'is still ending';
@@ -130,7 +133,8 @@ BEGIN
             RETURN;
         ELSIF clock_timestamp() >= deadline THEN
             RAISE lock_not_available USING MESSAGE = 'lock timeout; take-over is on, but ' ||
-                coalesce('process ' || blocker || ' ' || obstacle, 'it has found no earlier holder');
+                coalesce('process ' || blocker || ' ' || obstacle, 'it has found no earlier holder' ||
+                         CASE holdfast_silence() WHEN 0 THEN ' of a store''s lock' ELSE '' END);
         END IF;
     END LOOP;
 END $$;
@@ -147,20 +151,25 @@ CREATE OR REPLACE FUNCTION holdfast_announce(mine text) RETURNS boolean LANGUAGE
 DECLARE
     -- The table's id keeps tenants apart.
     name_key  bigint := hashtextextended(substr(mine, 5, 32) COLLATE "C", 'holdfast_guards'::regclass::oid::bigint);
-    announced int := coalesce(nullif(current_setting('holdfast.announced', true), '')::int, 0);
+    announced int := nullif(current_setting('holdfast.announced', true), '')::int;
+    doubles   boolean := announced >= 16 AND announced & (announced - 1) = 0;
 BEGIN
-    IF current_setting('holdfast.announced', true) = '0' AND substr(mine, 38, 19)::numeric > 0 THEN -- holdfast_keep_alive came first
+    IF announced = 0 AND substr(mine, 38, 19)::numeric > 0 THEN -- a key came first, and has turned the keepalive on
         PERFORM set_config(name, NULL, true) FROM unnest('{tcp_keepalives_idle,tcp_keepalives_interval,tcp_keepalives_count}'::text[]) name;
-    ELSIF announced >= 16 AND announced & (announced - 1) = 0 OR announced < 0 THEN
-        IF announced < 0 OR NOT holdfast_has_room() THEN
-            PERFORM set_config('holdfast.announced', '-1', true), holdfast_pass_unannounced(name_key, mine);
+    END IF;
+    IF (CASE WHEN doubles OR announced < 0 THEN true ELSE NOT pg_try_advisory_xact_lock(name_key) END) THEN
+        BEGIN
+            IF (CASE WHEN doubles THEN NOT holdfast_has_room() ELSE announced < 0 END) THEN
+                PERFORM set_config('holdfast.announced', '-1', true), holdfast_pass_unannounced(name_key, mine);
+                RETURN false;
+            ELSIF NOT pg_try_advisory_xact_lock(name_key) THEN
+                PERFORM holdfast_await_name(name_key, mine);
+            END IF;
+        EXCEPTION WHEN insufficient_privilege THEN -- as for pg_locks; the caller then waits for the row
             RETURN false;
-        END IF;
+        END;
     END IF;
-    IF NOT pg_try_advisory_xact_lock(name_key) THEN
-        PERFORM holdfast_await_name(name_key, mine);
-    END IF;
-    RETURN set_config('holdfast.announced', (announced + 1)::text, true) <> ''
+    RETURN set_config('holdfast.announced', (coalesce(announced, 0) + 1)::text, true) <> ''
         AND pg_try_advisory_xact_lock_shared(holdfast_fence_base(name_key, 0) + substr(mine, 38, 9)::bigint)
         AND pg_try_advisory_xact_lock_shared(holdfast_fence_base(name_key, 1) + substr(mine, 47, 10)::bigint);
 END $$;
@@ -176,16 +185,18 @@ EXCEPTION WHEN raise_exception THEN
     RETURN;
 END $$;
 
--- A key without a lock has no later holder. So for this transaction, TCP must notice a machine that no longer answers.
--- The probes take the last two thirds of the silence. tcp_user_timeout would also end a client that reads a result slowly.
--- In the language sql, this function would be inlined, and its callers' plans would keep an earlier silence.
+-- Nothing proves that the holder of a transaction lock, or of a key without a lock, is gone. So for this transaction, TCP
+-- must notice a machine that no longer answers, unless the session does that sooner. The probes take the last two thirds of
+-- the time. tcp_user_timeout would also end a client that reads a result slowly.
 CREATE OR REPLACE FUNCTION holdfast_keep_alive() RETURNS text LANGUAGE plpgsql AS $$
+DECLARE
+    seconds int := coalesce(nullif(holdfast_silence(), 0), 30);
 BEGIN
-    RETURN CASE WHEN holdfast_silence() > 0 AND coalesce(current_setting('holdfast.announced', true), '') = '' THEN
-        set_config('holdfast.announced', '0', true)
-        || set_config('tcp_keepalives_idle', ((holdfast_silence() + 2) / 3)::text, true)
-        || set_config('tcp_keepalives_interval', ((holdfast_silence() + 14) / 15)::text, true)
-        || set_config('tcp_keepalives_count', ceil(holdfast_silence() / 1.5 / ((holdfast_silence() + 14) / 15))::text, true) END;
+    RETURN CASE WHEN current_setting('tcp_keepalives_idle')::bigint
+                     + current_setting('tcp_keepalives_interval')::bigint * current_setting('tcp_keepalives_count')::int > seconds THEN
+        set_config('tcp_keepalives_idle', ((seconds + 2) / 3)::text, true)
+        || set_config('tcp_keepalives_interval', ((seconds + 14) / 15)::text, true)
+        || set_config('tcp_keepalives_count', ceil(seconds / 1.5 / ((seconds + 14) / 15))::text, true) END;
 END $$;
 
 -- An account that was granted the older routines one by one must not need these. They run with their caller's rights.

@@ -10,12 +10,13 @@ BEGIN
     RETURN (SELECT holdfast_is_own(xmin, used_at) FROM holdfast_guards WHERE name = digest) IS TRUE;
 END $$;
 
--- Locks the rows in the order of a guarded transaction. It announces them also without take-over, because the server
--- grants an advisory lock in the order of arrival. A wait for the row alone would begin anew after each holder.
+-- Locks the rows in the order of a guarded transaction. The server grants the advisory lock of an announcement in the
+-- order of arrival. A wait for the row alone would begin anew after each holder.
 CREATE OR REPLACE FUNCTION holdfast_lock_rows(digests text[], wait_ms bigint) RETURNS void LANGUAGE plpgsql SET lock_timeout = 0 AS $$
 DECLARE
     began        timestamptz := clock_timestamp();
     alone        timestamptz := holdfast_alone_at();
+    tcp          text := holdfast_keep_alive();
     digest       text;
     wait         text;
     is_announced boolean;
@@ -24,7 +25,8 @@ BEGIN
     FOR digest IN SELECT DISTINCT d COLLATE "C" FROM unnest(digests) d ORDER BY 1 LOOP
         wait := holdfast_limit_wait(wait_ms - holdfast_ms_since(began));
         is_announced := holdfast_announce('hs1-' || digest || '-0000000000000000000');
-        wait := holdfast_limit_wait(greatest(wait_ms - holdfast_ms_since(began), 100)); -- even a free name may wait for the table to grow
+        -- Even a free name may wait for the table to grow, or while its row is being pruned.
+        wait := holdfast_limit_wait(greatest(wait_ms - holdfast_ms_since(began), 1000));
         -- The highest id with the same fence and time refuses the last holder from a store, and admits all later ones.
         INSERT INTO holdfast_guards AS g VALUES (digest, '', clock_timestamp(), alone)
         ON CONFLICT (name) DO UPDATE
@@ -51,7 +53,7 @@ BEGIN
         BEGIN
             PERFORM holdfast_lock_rows(digests, wait_ms);
         EXCEPTION WHEN serialization_failure THEN
-            PERFORM holdfast_refuse('LK008', 'the snapshot of this transaction has missed a holder of the lock; use READ COMMITTED, or retry');
+            PERFORM holdfast_refuse('LK008', 'the snapshot of this transaction has missed a holder of the lock; retry the whole transaction');
         END;
     END IF;
 END $$;
