@@ -275,7 +275,7 @@ static int print_protection(const struct request *request, const char *dialect)
     hf_error      err;
 
     if (is_dialect(dialect, "postgresql"))
-        return log_usage("schema", "PostgreSQL needs no script; send SELECT holdfast_protect_bound('TABLE') to it");
+        return log_usage("schema", "PostgreSQL needs no script; send SELECT holdfast_protect('TABLE') to it");
     if (!is_dialect(dialect, "mysql"))
         return log_usage("schema", "no protected tables for '%s'; --protect is for mysql and mariadb", dialect);
     int status = hf_guard_triggers(&request->rule, print_statement, &script, &err);

@@ -493,7 +493,7 @@ void help_schema(void)
         "  --uninstall         remove the guards and all marks instead, so that work which is done could run again\n"
         "\n"
         "With --protect, prints triggers that make a table of MySQL or MariaDB refuse writes outside a Holdfast\n"
-        "transaction. On PostgreSQL, send SELECT holdfast_protect_bound('TABLE') instead.\n"
+        "transaction. On PostgreSQL, send SELECT holdfast_protect('TABLE') instead.\n"
         "\n"
         "  --lock EXPRESSION   the lock that a row needs, such as \"CONCAT('account:', ROW.id)\" (default: any)\n"
         "  --column NAME       check an update only if it changes this column; may be repeated\n"

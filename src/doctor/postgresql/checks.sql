@@ -74,7 +74,6 @@ LATERAL (SELECT CASE
     WHEN current_setting('holdfast.bypass', true) = 'true'
         THEN ARRAY['danger', 'is not in force for this account', 'remove the setting holdfast.bypass']
     WHEN 2 > (SELECT count(*) FROM pg_trigger WHERE tgfoid = to_regproc('holdfast_note_pass') AND tgenabled IN ('O', 'A'))
-         OR bound IS NOT NULL AND 2 > (SELECT count(*) FROM pg_trigger WHERE tgfoid = to_regproc('holdfast_note_bound_pass') AND tgenabled IN ('O', 'A'))
         THEN ARRAY['danger', 'objects to correct writes too', 'repair the schema']
     WHEN EXISTS (SELECT FROM pg_class c, parse_ident(record->>'table') made_for
                  WHERE relname = made_for[2] AND relnamespace = to_regnamespace(quote_ident(made_for[1])) AND relkind IN ('r', 'p')
@@ -90,8 +89,7 @@ LATERAL (SELECT CASE
         THEN ARRAY['note', 'is in force, but not in the tables that inherit from this one', 'protect each of them']
     WHEN 'holdfast_protect_columns' <> ALL (names)
         THEN ARRAY['note', 'is in force, but an older Holdfast has made it', 'protect the table again, so that it notices a lost column']
-    WHEN bound IS NULL AND 1 < (SELECT count(*) FROM pg_class WHERE relname = 'holdfast_guards')
-        THEN ARRAY['note', 'is in force, but also accepts the guards of other schemas', 'protect the table again with holdfast_protect_bound']
+    WHEN bound IS NULL THEN ARRAY['note', 'is in force, but also accepts the guards of other schemas', 'protect the table again']
     ELSE ARRAY['fine', 'is in force', ''] END AS verdict) verdicts
 ORDER BY 2
 ---- rules

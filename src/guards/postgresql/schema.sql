@@ -34,9 +34,9 @@ BEGIN
 
 \ir schema/protection_checks.sql
 
-\ir schema/protection_bound.sql
-
 \ir schema/protection_rules.sql
+
+\ir schema/protection_upgrade.sql
 
 -- Changes if a routine or a trigger is dropped or altered.
 CREATE OR REPLACE FUNCTION holdfast_schema_digest(place oid) RETURNS text LANGUAGE sql STABLE AS $$
@@ -46,10 +46,7 @@ CREATE OR REPLACE FUNCTION holdfast_schema_digest(place oid) RETURNS text LANGUA
     SELECT encode(sha256(convert_to(concat(
         (SELECT string_agg(proname || CASE proname WHEN 'holdfast_silence' THEN '' ELSE prosrc END, ',' ORDER BY proname, prosrc) FROM routines),
         count(*) FILTER (WHERE proname = 'holdfast_check_commit'),
-        count(*) FILTER (WHERE proname = 'holdfast_note_pass') = 2 OR count(*) FILTER (WHERE proname = 'holdfast_unguarded') = 0,
-        count(*) FILTER (WHERE proname = 'holdfast_note_bound_pass') = 2 OR NOT EXISTS (
-            SELECT FROM pg_depend WHERE classid = 'pg_trigger'::regclass AND refclassid = 'pg_namespace'::regclass AND refobjid = place
-                                    AND objid IN (SELECT oid FROM pg_trigger WHERE tgfoid IN (SELECT oid FROM routines)))
+        count(*) FILTER (WHERE proname = 'holdfast_note_pass') = 2 OR count(*) FILTER (WHERE proname = 'holdfast_unguarded') = 0
     ), 'UTF8')), 'hex') FROM triggers
 $$;
 EXECUTE format('COMMENT ON FUNCTION holdfast_schema_digest(oid) IS %L',

@@ -13,6 +13,7 @@ from database import DIALECT, Session, apply_schema
 from protection import DEPOSIT, IS_MYSQL, OWN_LOCK, doctor, guarded, protect
 from releases import has, releases, script
 from support import HOLDFAST, eventually, output, refused, stamp
+from test_bound_rules import DEPOSIT_OF_OWN, check_binding, tenant
 from test_install import new_database, only, start_afresh
 from test_scopes import Scope, done
 from test_take_over import enter, take_over
@@ -177,6 +178,54 @@ def test_the_doctor_finds_a_replaced_column_of_an_old_rule(release, tmp_path):
         session(f"ALTER TABLE account ADD {column} INT")
         assert "danger rules: account: the rule is broken" in doctor(session.url)
         session(f"ALTER TABLE account DROP {column}; ALTER TABLE account RENAME former TO {column}")
+
+
+@only("postgresql")
+@pytest.mark.parametrize("release", WITH_RULES)
+def test_the_installer_binds_a_rule_where_no_other_schema_can_be_meant(release, tmp_path):
+    url = new_database(tmp_path).url
+    own, other = tenant(url, "own", script(NAME, release)), tenant(url, "other")
+    own("CREATE TABLE public.shared AS TABLE account; CREATE TABLE paused AS TABLE account")
+    own("CREATE TABLE entry (id INT) PARTITION BY LIST (id); CREATE TABLE rest PARTITION OF entry DEFAULT")
+    for table in "account", "public.shared", "paused", "entry":
+        own("SELECT holdfast_protect(?, lock => ?)", table, OWN_LOCK)
+    own("ALTER TABLE paused DISABLE TRIGGER USER; ALTER TABLE account RENAME id TO number")
+    apply_schema(own.url)
+    check_binding(own, other, DEPOSIT_OF_OWN.replace("id =", "number ="))
+    check_binding(own, other, "INSERT INTO own.entry VALUES (1)")
+    own("DELETE FROM paused")
+    for session in own, other:
+        with guarded(session, "account:1"):
+            session("UPDATE public.shared SET balance = 1")
+    with refused("LK012"):
+        own("UPDATE public.shared SET balance = 2")
+    assert re.search("note rules: public.shared: the rule is in force, but .*protect the table again", doctor(own.url))
+
+
+@only("postgresql")
+@pytest.mark.parametrize("release", WITH_RULES)
+@pytest.mark.parametrize("obstacle", ["SELECT FROM account", "SELECT holdfast_guard(?)"])
+def test_an_open_transaction_leaves_the_rule_as_it_was(release, obstacle, tmp_path):
+    old = released_database(release, tmp_path)
+    add_rule(old, release)
+    old.begin()
+    old(obstacle, *[stamp(1)] * obstacle.count("?"))
+    apply_schema(old.url)
+    if "guard" in obstacle:
+        old("UPDATE account SET balance = 0")
+    old("COMMIT")
+    check_rule(old)
+    assert "note rules: account: the rule is in force, but" in doctor(old.url)
+
+
+@only("postgresql")
+def test_a_bound_rule_of_the_last_release_stays_bound(tmp_path):
+    url = new_database(tmp_path).url
+    own, other = tenant(url, "own", script(NAME, "0.9.0")), tenant(url, "other")
+    own("SELECT holdfast_protect_bound('account', lock => ?)", OWN_LOCK)
+    apply_schema(own.url)
+    check_binding(own, other)
+    assert "fine rules: account" in doctor(own.url)
 
 
 @pytest.mark.parametrize("release", RELEASES)

@@ -18,11 +18,11 @@ def quoted(name):
     return quote + name.replace(quote, quote * 2) + quote
 
 
-def protect(session, table="account", bound=False, **options):
+def protect(session, table="account", **options):
     """The options are those of holdfast_protect()."""
     if not IS_MYSQL:
         arguments = "".join(f", {name} => ?" for name in options)
-        session(f"SELECT holdfast_protect{'_bound' * bound}(?{arguments})", quoted(table), *options.values())
+        session(f"SELECT holdfast_protect(?{arguments})", quoted(table), *options.values())
         return
     flags = [f"--column={column}" for column in options.pop("columns", [])]
     flags += [f"--{name}={','.join(value) if name == 'operations' else value}" for name, value in options.items()]

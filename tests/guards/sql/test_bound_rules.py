@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""A bound rule on PostgreSQL accepts only the guards of its own schema."""
+"""A rule on PostgreSQL accepts only the guards of its own schema."""
 
 import re
 
@@ -32,7 +32,7 @@ def own(tmp_path):
 @pytest.fixture
 def other(own):
     session = tenant(own.url, "other")
-    protect(session, lock=OWN_LOCK, bound=True)
+    protect(session, lock=OWN_LOCK)
     return session
 
 
@@ -45,33 +45,24 @@ def check_binding(own, other, write=DEPOSIT_OF_OWN):
 
 @pytest.mark.parametrize("lock", [None, OWN_LOCK])
 def test_each_write_needs_a_guard_of_the_rules_own_schema(own, other, lock):
-    protect(own, lock=lock, bound=True)
+    protect(own, lock=lock)
     for write in DEPOSIT_OF_OWN, "INSERT INTO own.account VALUES (1, 0)", "DELETE FROM own.account":
         check_binding(own, other, write)
     assert re.search("fine rules: account: the rule is in force .*bound to the schema own", doctor(own.url))
 
 
-def test_a_rule_that_is_not_bound_accepts_them_all_and_gets_a_note(own, other):
-    protect(own, lock=OWN_LOCK)
-    with guarded(other, "account:1"):
-        other(DEPOSIT_OF_OWN)
-    assert "note rules: account: the rule is in force, but also accepts the guards of other schemas" in doctor(own.url)
-
-
-@pytest.mark.parametrize("bound", [True, False])
-def test_the_doctor_reports_a_table_whose_rule_belongs_to_other_guards(own, other, bound):
+def test_the_doctor_reports_a_table_whose_rule_belongs_to_other_guards(own, other):
     own("CREATE TABLE voucher AS TABLE account")
-    protect(own, "voucher", bound=bound)
+    protect(own, "voucher")
     other("DROP TABLE account")
     assert "voucher" not in doctor(other.url)
     findings = doctor(in_schema(own.url, "other,own").url)
-    severity = "danger" if bound else "note"
-    assert f"{severity} rules: voucher: the rule belongs to the guards of the schema own" in findings
+    assert "danger rules: voucher: the rule belongs to the guards of the schema own" in findings
     assert "no table is protected" not in findings
 
 
 def test_the_locks_of_two_schemas_do_not_mix(own, other):
-    protect(own, lock=OWN_LOCK, columns=["balance"], bound=True)
+    protect(own, lock=OWN_LOCK, columns=["balance"])
     for write in DEPOSIT_OF_OWN, "UPDATE own.account SET id = 2":
         with refused("LK012"), guarded(own, "account:2"):
             own("SET LOCAL search_path = other; SELECT holdfast_lock('account:1', 1000)")
@@ -83,7 +74,7 @@ def test_the_locks_of_two_schemas_do_not_mix(own, other):
 
 def test_a_key_a_bypass_and_a_partition_work_as_in_other_rules(own, other):
     own("CREATE TABLE entry (id INT) PARTITION BY LIST (id)")
-    protect(own, "entry", bound=True)
+    protect(own, "entry")
     own("CREATE TABLE later PARTITION OF entry DEFAULT")
     check_binding(own, other, "INSERT INTO own.entry VALUES (1)")
     with guarded(own, key="6a6f62"):
@@ -95,28 +86,28 @@ def test_a_key_a_bypass_and_a_partition_work_as_in_other_rules(own, other):
 
 
 def test_it_outlasts_a_dump_and_a_new_name_of_its_schema(own, other, tmp_path):
-    protect(own, lock=OWN_LOCK, bound=True)
+    protect(own, lock=OWN_LOCK)
     url = new_database(tmp_path).url
     apply_schema(url, dump(own))
     own, other = in_schema(url, "own"), in_schema(url, "other")
     check_binding(own, other)
     own('ALTER SCHEMA own RENAME TO "New name"; SET search_path = "New name"')
-    protect(own, lock=OWN_LOCK, operations=["update"], bound=True)
+    protect(own, lock=OWN_LOCK, operations=["update"])
     own('ALTER SCHEMA "New name" RENAME TO "Last one"; SET search_path = "Last one"')
     check_binding(own, other, DEPOSIT.replace("account", '"Last one".account'))
 
 
 def test_it_is_not_bound_to_the_wrong_schema_by_mistake(own, other):
     with refused("LK003.*put own first in search_path"):
-        other("SELECT holdfast_protect_bound('own.account')")
+        other("SELECT holdfast_protect('own.account')")
     other("CREATE SCHEMA plain; CREATE TABLE plain.account AS TABLE account")
-    other("SELECT holdfast_protect_bound('plain.account')")
+    other("SELECT holdfast_protect('plain.account')")
     check_binding(other, own, DEPOSIT.replace("account", "plain.account"))
 
 
 def test_an_install_restores_its_triggers_and_an_uninstall_removes_all(own, other):
-    protect(own, lock=OWN_LOCK, bound=True)
-    own("SELECT holdfast_note_passes(false); SELECT holdfast_set_note_triggers('holdfast_note_pass', true)")
+    protect(own, lock=OWN_LOCK)
+    own("SELECT holdfast_note_passes(false)")
     with refused("LK012.*install the schema"), guarded(own, "account:1"):
         own(DEPOSIT)
     assert "danger rules: account: the rule objects to correct writes" in doctor(own.url)

@@ -169,8 +169,8 @@ def test_the_trial_finds_a_right_that_no_list_has(shop):
     shop("REVOKE EXECUTE ON FUNCTION holdfast_announce FROM PUBLIC")
     assert re.search("danger rights: .*holdfast_announce", doctor(url))
     protect(shop, lock=OWN_LOCK)
-    shop("REVOKE EXECUTE ON FUNCTION holdfast_may_update FROM PUBLIC")
-    assert re.search("danger rights: .*holdfast_may_update", doctor(url))
+    shop("REVOKE EXECUTE ON FUNCTION holdfast_may_update_in FROM PUBLIC")
+    assert re.search("danger rights: .*holdfast_may_update_in", doctor(url))
 
 
 @only("mysql")

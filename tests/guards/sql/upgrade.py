@@ -106,15 +106,13 @@ def test_a_bound_rule_works_beside_the_releases_clients(tmp_path: Path) -> None:
     protect(own, lock=OWN_LOCK)
     protect(other, lock=OWN_LOCK)
     apply_schema(own.url)
-    other.transact(f"SELECT holdfast_guard(?); {DEPOSIT_OF_OWN}", stamp(1))  # the release's rule stays as it is
     for _ in "upgraded", "after the release's routines were put back":
-        protect(own, lock=OWN_LOCK, bound=True)
         own("COMMENT ON FUNCTION holdfast_schema_digest IS NULL")
         apply_schema(own.url, OLD_SCHEMA)
         own.transact("guard", stamp(1), deposit=True)
         with refused("LK012"):
             other.transact(f"SELECT holdfast_guard(?); {DEPOSIT_OF_OWN}", stamp(1))
-    apply_schema(own.url)
+        apply_schema(own.url)
     assert "the rule is in force" in output(RELEASED, "doctor", "--guards", own.url)
 
 

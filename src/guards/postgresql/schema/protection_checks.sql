@@ -1,14 +1,14 @@
--- Protected tables. The setting holdfast.passed lists the guards that this transaction has passed; a mark adds only a
--- comma. The setting is local, so it ends with the lock on the guard's row. A trigger keeps the list, and not the
--- routines, because an older client may put its own routines back.
+-- Protected tables. The setting holdfast.passed lists the guards and marks that this transaction has passed. Each entry has
+-- '<', the id of their schema and ':', and for a guard its name and a comma. The setting is local, so it ends with the lock
+-- on the guard's row. A trigger keeps the list, so a database without rules does not pay for it.
 CREATE OR REPLACE FUNCTION holdfast_note_pass() RETURNS trigger LANGUAGE plpgsql AS $$
 DECLARE
     passed text := coalesce(current_setting('holdfast.passed', true), '');
-    entry  text := ',';
+    entry  text := '<' || to_regnamespace(quote_ident(TG_TABLE_SCHEMA))::oid || ':';
 BEGIN
     IF TG_TABLE_NAME = 'holdfast_guards' THEN
         -- The old rows of a dump would make the list so long that the restore stalls.
-        entry := CASE WHEN NEW.used_at > now() - interval '1 minute' THEN NEW.name || ',' END;
+        entry := CASE WHEN NEW.used_at > now() - interval '1 minute' THEN entry || NEW.name || ',' END;
     END IF;
     IF strpos(passed, entry) = 0 THEN
         passed := set_config('holdfast.passed', passed || entry, true);
@@ -21,31 +21,31 @@ CREATE OR REPLACE FUNCTION holdfast_bypass(is_on boolean DEFAULT true) RETURNS b
     SELECT set_config('holdfast.bypass', is_on::text, true) = 'true'
 $$;
 
--- Whether this transaction has passed a guard or opened a mark, and has passed the guards of all these locks. It reads
--- no table, so it works with any search_path.
-CREATE OR REPLACE FUNCTION holdfast_may_write(locks text[]) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+-- Whether this transaction has passed a guard or opened a mark of this schema, and has passed its guards of all these locks.
+-- It reads no table, so it works with any search_path. A rule's triggers have the schema as a constant, so the rule follows
+-- a renamed schema, and a dump.
+CREATE OR REPLACE FUNCTION holdfast_may_write_in(place regnamespace, locks text[]) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 DECLARE
     passed  text := current_setting('holdfast.passed', true);
-    has_all boolean := passed <> '';
+    prefix  text := '<' || place::oid || ':';
+    has_all boolean := strpos(passed, prefix) > 0;
     lock    text;
-    checked text;
 BEGIN
     FOREACH lock IN ARRAY locks LOOP
-        CONTINUE WHEN lock = checked;
-        has_all := has_all AND strpos(passed, left(encode(sha256(convert_to(lock, 'UTF8')), 'hex'), 32)) > 0;
-        checked := lock;
+        has_all := has_all AND strpos(passed, prefix || left(encode(sha256(convert_to(lock, 'UTF8')), 'hex'), 32)) > 0;
     END LOOP;
     RETURN (has_all OR current_setting('holdfast.bypass', true) = 'true') IS TRUE;
 END $$;
 
 -- The same for an update, which needs no lock if it changes neither a watched column nor its lock. The server prepares
 -- a trigger's WHEN for each statement, so comparing the locks there would cost a tenth of a short transaction.
-CREATE OR REPLACE FUNCTION holdfast_may_update(is_changed boolean, old_lock text, new_lock text) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+CREATE OR REPLACE FUNCTION holdfast_may_update_in(place regnamespace, is_changed boolean, old_lock text, new_lock text) RETURNS boolean
+LANGUAGE plpgsql STABLE AS $$
 BEGIN
     RETURN (NOT is_changed AND old_lock IS NOT DISTINCT FROM new_lock
-            OR strpos(current_setting('holdfast.passed', true), left(encode(sha256(convert_to(old_lock, 'UTF8')), 'hex'), 32)) > 0
+            OR strpos(current_setting('holdfast.passed', true), '<' || place::oid || ':' || left(encode(sha256(convert_to(old_lock, 'UTF8')), 'hex'), 32)) > 0
                AND (new_lock = old_lock
-                    OR strpos(current_setting('holdfast.passed', true), left(encode(sha256(convert_to(new_lock, 'UTF8')), 'hex'), 32)) > 0)
+                    OR strpos(current_setting('holdfast.passed', true), '<' || place::oid || ':' || left(encode(sha256(convert_to(new_lock, 'UTF8')), 'hex'), 32)) > 0)
             OR current_setting('holdfast.bypass', true) = 'true') IS TRUE;
 END $$;
 
@@ -79,11 +79,11 @@ BEGIN
     END IF;
     SELECT refobjid INTO bound FROM pg_trigger t JOIN pg_depend ON classid = t.tableoid AND objid = t.oid
     WHERE tgrelid IN (SELECT TG_RELID UNION SELECT pg_partition_ancestors(TG_RELID)) AND tgname = TG_NAME AND refclassid = 'pg_namespace'::regclass;
-    IF bound IS NOT NULL AND TG_OP <> 'TRUNCATE' THEN
+    IF TG_OP <> 'TRUNCATE' AND EXISTS (SELECT FROM pg_class WHERE relname = 'holdfast_guards' AND relnamespace <> bound) THEN
         remedy := format('%s, with the guards of the schema %s', remedy, bound);
     END IF;
     IF NOT EXISTS (SELECT FROM pg_trigger JOIN pg_class c ON c.oid = tgrelid -- as after a restore of this table alone
-                   WHERE tgname = 'holdfast_note_pass' AND bound IS NULL OR tgname = 'holdfast_note_bound_pass' AND relnamespace = bound) THEN
+                   WHERE tgname = 'holdfast_note_pass' AND relnamespace = coalesce(bound, relnamespace)) THEN
         remedy := 'install the schema of the guards again, because its own triggers are missing';
     END IF;
     message := format('holdfast LK012: %s of %I.%I in the database %I needs %s; %s',

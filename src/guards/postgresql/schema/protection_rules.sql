@@ -1,33 +1,23 @@
--- How holdfast_protect turns a rule into triggers. Those call the functions of protection_checks.sql and protection_bound.sql.
+-- How holdfast_protect turns a rule into triggers. Those call the functions of protection_checks.sql.
 
--- Adds or removes a pair of triggers that keep holdfast.passed, and that have the name of their function. Either change
--- waits for the guarded transactions that are open.
-CREATE OR REPLACE FUNCTION holdfast_set_note_triggers(note name, is_on boolean) RETURNS void LANGUAGE plpgsql AS $$
+-- Adds or removes the triggers that keep holdfast.passed. Either change waits for the guarded transactions that are open.
+CREATE OR REPLACE FUNCTION holdfast_note_passes(is_on boolean) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
     tables regclass[] := '{holdfast_guards,holdfast_done}'::text[];
     own    regclass;
 BEGIN
     FOREACH own IN ARRAY tables LOOP
-        CONTINUE WHEN is_on = EXISTS (SELECT FROM pg_trigger WHERE tgrelid = own AND tgname = note);
+        CONTINUE WHEN is_on = EXISTS (SELECT FROM pg_trigger WHERE tgrelid = own AND tgname = 'holdfast_note_pass');
         IF is_on THEN
             PERFORM holdfast_lock_tables(tables, 'SHARE ROW EXCLUSIVE');
-            EXECUTE format('CREATE TRIGGER %I AFTER INSERT OR UPDATE OF alone_at ON %s FOR EACH ROW EXECUTE FUNCTION %1$I()', note, own);
+            EXECUTE format('CREATE TRIGGER holdfast_note_pass AFTER INSERT OR UPDATE OF alone_at ON %s FOR EACH ROW EXECUTE FUNCTION holdfast_note_pass()', own);
         ELSIF current_setting('transaction_isolation') = 'read committed' -- an older snapshot may miss a protected table
               AND (SELECT pg_has_role(relowner, 'USAGE') FROM pg_class WHERE oid = own) THEN
             PERFORM holdfast_lock_tables(tables, 'ACCESS EXCLUSIVE');
-            EXECUTE format('DROP TRIGGER %I ON %s', note, own);
+            -- The second is from a bound rule of 0.9.0.
+            EXECUTE format('DROP TRIGGER holdfast_note_pass ON %s; DROP TRIGGER IF EXISTS holdfast_note_bound_pass ON %1$s', own);
         END IF;
     END LOOP;
-END $$;
-
--- Only a bound rule adds the second pair, so that other databases do not pay for it.
-CREATE OR REPLACE FUNCTION holdfast_note_passes(is_on boolean) RETURNS void LANGUAGE plpgsql AS $$
-BEGIN
-    PERFORM holdfast_set_note_triggers('holdfast_note_pass', is_on);
-    IF NOT is_on OR EXISTS (SELECT FROM pg_depend WHERE classid = 'pg_trigger'::regclass AND refclassid = 'pg_proc'::regclass
-                            AND refobjid IN (to_regproc('holdfast_may_write_in'), to_regproc('holdfast_may_update_in'))) THEN
-        PERFORM holdfast_set_note_triggers('holdfast_note_bound_pass', is_on);
-    END IF;
 END $$;
 
 -- Puts row_name in place of each ROW in a lock's expression, but not within quotes.
@@ -51,13 +41,12 @@ $$;
 CREATE OR REPLACE FUNCTION holdfast_create_check(target regclass, name text, rule jsonb, watched text, bound regnamespace)
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
-    opening   text := CASE WHEN bound IS NULL THEN '(' ELSE format('_in(%L, ', bound) END;
     operation text := rule->>'operation';
     lock      text := rule->>'lock';
     changes   text := coalesce(holdfast_lock_of(watched, 'OLD') || ' IS DISTINCT FROM ' || holdfast_lock_of(watched, 'NEW'), 'true');
     is_wrong  text := CASE WHEN operation = 'update' AND lock IS NOT NULL
-        THEN format('NOT holdfast_may_update%s%s, %s, %s)', opening, changes, holdfast_lock_of(lock, 'OLD'), holdfast_lock_of(lock, 'NEW'))
-        ELSE format('%s AND NOT holdfast_may_write%s%s)', changes, opening, holdfast_locks_for(operation, lock, 'OLD', 'NEW')) END;
+        THEN format('NOT holdfast_may_update_in(%L, %s, %s, %s)', bound, changes, holdfast_lock_of(lock, 'OLD'), holdfast_lock_of(lock, 'NEW'))
+        ELSE format('%s AND NOT holdfast_may_write_in(%L, %s)', changes, bound, holdfast_locks_for(operation, lock, 'OLD', 'NEW')) END;
     action    text := format('%s ON %s FOR EACH %s WHEN (%s) EXECUTE FUNCTION holdfast_unguarded(%L)', replace(operation, 'locked_', ''),
                              target, CASE operation WHEN 'truncate' THEN 'STATEMENT' ELSE 'ROW' END, is_wrong, rule);
     -- The server refuses to change the type of a column that a trigger uses. Its error shows only the trigger's name.
@@ -165,7 +154,6 @@ END $$;
 CREATE OR REPLACE FUNCTION holdfast_set_rule(target regclass, lock text, operations text[], columns text[], mode text, bound regnamespace)
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
-    notes        name[] := CASE WHEN bound IS NULL THEN '{holdfast_note_pass}' ELSE '{holdfast_note_pass,holdfast_note_bound_pass}' END;
     own_tables   regclass[] := ARRAY[to_regclass('holdfast_guards'), to_regclass('holdfast_done')];
     old_triggers text[];
     lock_mode    text;
@@ -179,9 +167,9 @@ BEGIN
     PERFORM holdfast_check_rule(target, lock, operations, columns, mode);
     old_triggers := ARRAY(SELECT tgname FROM pg_trigger WHERE tgrelid = target AND starts_with(tgname, 'holdfast_protect_'));
     lock_mode := CASE old_triggers WHEN '{}' THEN 'SHARE ROW EXCLUSIVE' ELSE 'ACCESS EXCLUSIVE' END;
-    IF mode <> 'off' AND 2 * cardinality(notes) > (SELECT count(*) FROM pg_trigger WHERE tgname = ANY (notes) AND tgrelid = ANY (own_tables)) THEN
+    IF mode <> 'off' AND 2 > (SELECT count(*) FROM pg_trigger WHERE tgname = 'holdfast_note_pass' AND tgrelid = ANY (own_tables)) THEN
         PERFORM holdfast_lock_tables(own_tables || target, lock_mode);
-        PERFORM holdfast_set_note_triggers(note, true) FROM unnest(notes) note;
+        PERFORM holdfast_note_passes(true);
     ELSIF mode <> 'off' OR old_triggers <> '{}' THEN
         PERFORM holdfast_lock_tables(ARRAY[target], lock_mode);
     END IF;
@@ -192,16 +180,8 @@ BEGIN
     PERFORM holdfast_record_rule(target, lock, operations, columns, mode) WHERE mode <> 'off';
 END $$;
 
+-- The rule is bound to the schema in which this session finds Holdfast's tables, and accepts only that schema's guards.
 CREATE OR REPLACE FUNCTION holdfast_protect(target regclass, lock text DEFAULT NULL,
-    operations text[] DEFAULT '{insert,update,delete,truncate}', columns text[] DEFAULT NULL, mode text DEFAULT 'refuse')
-RETURNS void LANGUAGE plpgsql AS $$
-BEGIN
-    PERFORM holdfast_set_rule(target, lock, operations, columns, mode, NULL);
-END $$;
-
--- Binds the rule to the schema in which this session finds Holdfast's tables. One more parameter of holdfast_protect would
--- make its calls ambiguous once an older client has put its own version back.
-CREATE OR REPLACE FUNCTION holdfast_protect_bound(target regclass, lock text DEFAULT NULL,
     operations text[] DEFAULT '{insert,update,delete,truncate}', columns text[] DEFAULT NULL, mode text DEFAULT 'refuse')
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
@@ -216,11 +196,6 @@ BEGIN
     PERFORM holdfast_set_rule(target, lock, operations, columns, mode, bound);
 END $$;
 
-GRANT EXECUTE ON FUNCTION holdfast_may_update, holdfast_blocks_others, holdfast_await_blockers, holdfast_lock_tables,
-    holdfast_has_columns, holdfast_broken, holdfast_record_rule, holdfast_may_write_in, holdfast_may_update_in, holdfast_note_bound_pass,
-    holdfast_set_note_triggers, holdfast_create_check, holdfast_create_checks, holdfast_set_rule, holdfast_protect_bound TO PUBLIC;
-
--- Holdfast's tables may have been dropped with their triggers, and created again above.
-IF EXISTS (SELECT FROM pg_trigger WHERE tgfoid = to_regproc('holdfast_unguarded')) THEN
-    PERFORM holdfast_note_passes(true);
-END IF;
+GRANT EXECUTE ON FUNCTION holdfast_blocks_others, holdfast_await_blockers, holdfast_lock_tables, holdfast_has_columns, holdfast_broken,
+    holdfast_record_rule, holdfast_may_write_in, holdfast_may_update_in, holdfast_note_passes, holdfast_create_check,
+    holdfast_create_checks, holdfast_set_rule TO PUBLIC;
