@@ -413,6 +413,16 @@ def test_a_long_wait_fixes_no_snapshot(old, new, seconds):
 
 
 @only("mysql")
+def test_by_default_a_short_wait_keeps_its_transaction(old, new):
+    take_over(new, 0)
+    hold(old, stamp(1))
+    later = blocked(lambda: enter(new, stamp(2), level="REPEATABLE READ"))
+    time.sleep(1.5)
+    old("COMMIT")
+    assert later.result(60) == "" and new.balance() == 10
+
+
+@only("mysql")
 def test_a_signature_hides_no_old_snapshot(old, new):
     for fence in range(1, 33):  # the count of signatures comes full circle
         old.transact("join", stamp(fence), 0)

@@ -76,8 +76,19 @@ BEGIN
         BEGIN
             DECLARE mine VARBINARY(88) DEFAULT SUBSTRING_INDEX(SUBSTR(stamps, next_stamp, 88), ',', 1);
             DECLARE ended, message VARCHAR(255) CHARACTER SET utf8mb4;
-            -- A transaction cannot see who blocks it. So after a second this rolls back, and fails with LK008 once the guard is free.
-            DECLARE EXIT HANDLER FOR 1205 BEGIN
+            DECLARE EXIT HANDLER FOR 1205 waiting: BEGIN
+                -- A rollback loses the place in the queue, so by default this first waits for the rest of the silence.
+                -- Without a setting, holdfast_silence reads no row, and so does not fix the snapshot.
+                BEGIN
+                    DECLARE silence_s INT;
+                    DECLARE EXIT HANDLER FOR 1205, 1370 BEGIN END;
+                    CALL holdfast_silence(silence_s);
+                    IF silence_s = 0 AND UTC_TIMESTAMP(3) < deadline AND NOT @@innodb_rollback_on_timeout THEN
+                        CALL holdfast_join(mine, LEAST(TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(3), deadline) DIV 1000, 4000));
+                        LEAVE waiting;
+                    END IF;
+                END;
+                -- A transaction cannot see who blocks it. So this rolls back, and fails with LK008 once the guard is free.
                 LOOP
                     ROLLBACK AND NO CHAIN NO RELEASE;
                     BEGIN
