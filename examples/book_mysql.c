@@ -38,7 +38,6 @@ int main(int argc, char *argv[])
     mysql_options(db, MYSQL_READ_DEFAULT_FILE, argv[1]);
     if (mysql_real_connect(db, NULL, NULL, NULL, NULL, 0, NULL, 0) == NULL)
         errx(1, "%s", mysql_error(db));
-    execute(db, "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED");
 
     execute(db, "BEGIN");
     int status = hf_lock_in(hf_mysql(db), HF_NAMES("room:7:2027-03-01"), 3000,

@@ -26,8 +26,7 @@ int main(int argc, char *argv[])
         errx(1, "%s", sqlite3_errmsg(db));
     if (hf_install_guards(hf_sqlite3(db), &error) != HF_OK || hf_open(&client, NULL, NULL, &error) != HF_OK ||
         hf_transact(client, HF_NAMES("account:7"), HF_FOREVER, hf_sqlite3(db), charge, argv[1],
-                    HF_TX_OPTIONS(.key = argv[1], .request = "25 EUR", .keep_ms = HF_FOREVER), &outcome,
-                    &error) != HF_OK)
+                    HF_TX_OPTIONS(.key = argv[1], .request = "25 EUR"), &outcome, &error) != HF_OK)
         errx(1, "%s", error.text);
     printf("%s: %s\n", outcome.ran ? "paid" : "already paid", outcome.result);
 

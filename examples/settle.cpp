@@ -16,7 +16,6 @@ try {
     };
     holdfast::transaction_options options;
     options.key = "order:" + order;
-    options.keep = holdfast::forever;
     const auto outcome = holdfast::transact(holdfast::client(), {"ledger"}, hf_sqlite3(db), charge, options);
 
     std::puts(outcome.ran ? "charged" : "already charged");

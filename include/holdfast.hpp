@@ -26,13 +26,11 @@
 #include <cstdint>
 #include <cstdio>
 #include <functional>
-#include <limits>
-#include <locale>
 #include <memory>
 #include <optional>
-#include <sstream>
 #include <stdexcept>
 #include <string>
+#include <string_view>
 #include <type_traits>
 #include <utility>
 #include <vector>
@@ -533,22 +531,17 @@ class once : private detail::source
                                .period = detail::or_null(t.period));
     }
 
-    // A std::string would take a number for one character. So a number of more than one byte is stored as its digits.
+    // A std::string would take `false` or an error's number for one character, and the work would count as done.
     template <class Value> static std::string to_result(Value &&value)
     {
-        using plain = std::decay_t<Value>;
-        std::string result;
-
-        if constexpr (std::is_scalar_v<plain> && std::is_convertible_v<plain, char> && sizeof(plain) > 1) {
-            std::ostringstream digits;
-            digits.imbue(std::locale::classic());
-            digits.precision(std::numeric_limits<plain>::max_digits10);
-            digits << +value;
-            result = digits.str();
-        } else {
-            result = std::forward<Value>(value);
+        static_assert((std::is_convertible_v<Value, std::string> || std::is_convertible_v<Value, std::string_view>) &&
+                          !std::is_null_pointer_v<std::decay_t<Value>>,
+                      "the work returns a string or nothing; to fail, it throws; for a number, use std::to_string()");
+        if constexpr (std::is_pointer_v<std::remove_reference_t<Value>>) {
+            if (value == nullptr)
+                throw error(HF_EINVALID, "the work has returned a null pointer; for no result, return \"\"");
         }
-        return result;
+        return std::string(std::forward<Value>(value));
     }
 
     static std::string stored_result(hf_lock *lock)

@@ -42,8 +42,7 @@
  *      hf_outcome outcome = HF_OUTCOME_INIT;
  *
  *      if (hf_transact(client, HF_NAMES("account:7"), 3000, hf_libpq(conn), charge, NULL,
- *                      HF_TX_OPTIONS(.key = "order:1001", .request = "25 EUR", .keep_ms = HF_FOREVER),
- *                      &outcome, &err) != HF_OK)
+ *                      HF_TX_OPTIONS(.key = "order:1001", .request = "25 EUR"), &outcome, &err) != HF_OK)
  *          return report(err.text);
  *      puts(outcome.result);
  *      hf_outcome_free(&outcome);
@@ -90,7 +89,7 @@ typedef struct hf_tx_options {
     const char       *key;         /* the work of this key commits only once; NULL: each call runs the work */
     const void       *request;     /* binds the key to this payload, of which a digest is kept; may be NULL */
     size_t            request_len; /* in bytes; 0: the request ends with NUL */
-    int64_t           keep_ms;     /* how long the key stays done; 0: a day. At least 100 ms, or HF_FOREVER */
+    int64_t           keep_ms;     /* how long the key stays done, from 100 ms; 0: for ever, or with `every` its period */
     const char       *every;
     const char       *zone;
     int64_t           offset_ms;
@@ -124,9 +123,9 @@ typedef struct hf_outcome {
  * needs names, a key, or both. With a key alone, `client` may be NULL. `options` and `outcome` may be NULL. The
  * transaction has the connection's default level of isolation.
  *
- * wait_ms limits the wait for the locks, and then again the wait for another transaction in the database. With
- * HF_FOREVER, the second wait lasts at most 10 s. If many processes wait for the same name on Redis,
- * .lock = HF_OPTIONS(.fair = true) shortens the longest waits.
+ * wait_ms limits the sum of all waits: for the locks, for other transactions in the database, and over retries. The
+ * work's own time does not count. With HF_FOREVER, each wait in the database lasts at most 10 s. If many processes wait
+ * for the same name on Redis, .lock = HF_OPTIONS(.fair = true) shortens the longest waits.
  *
  * HF_OK            the work is committed, by this call or an earlier one, even if a lock was lost meanwhile.
  * HF_RESULT_LOST   an earlier call has committed it, but its result cannot be read. Not without `outcome`.
@@ -150,8 +149,8 @@ HF_API int hf_transact(hf_client *client, const char *const names[], size_t coun
 HF_API void hf_outcome_free(hf_outcome *outcome);
 
 /*
- * The first creates or upgrades Holdfast's tables and routines; call it at each start. The second deletes their
- * expired rows; call it daily. SQLite does that by itself.
+ * The first creates or upgrades Holdfast's tables and routines; call it at each start. The second deletes all their
+ * expired rows at once, which transactions also do by themselves, a few rows at a time.
  *
  * They return HF_OK; HF_ETRANSACTION (a transaction is open, or the schema needs a repair: see
  * docs/operation/schema.md); HF_EDATABASE; HF_BUSY; HF_RETRY; HF_EINVALID.
@@ -161,7 +160,7 @@ HF_API int hf_prune_guards(hf_db db, hf_error *err);
 
 typedef struct hf_install_options {
     uint32_t size;         /* set by HF_INSTALL_OPTIONS */
-    int64_t  take_over_ms; /* turns take-over on with this silence: whole seconds up to a day. 0: the setting stays */
+    int64_t  take_over_ms; /* the silence of take-over: whole seconds up to a day. 0: the setting stays */
 } hf_install_options;
 
 #define HF_INSTALL_OPTIONS(...) HF_MAKE_OPTIONS_(hf_install_options, __VA_ARGS__)
@@ -170,7 +169,8 @@ typedef struct hf_install_options {
         sizeof(hf_install_options), 0                                                                                  \
     }
 
-/* Like hf_install_guards(). `options` may be NULL. SQLite has no take-over (docs/operation/take-over.md). */
+/* Like hf_install_guards(). `options` may be NULL. With take_over_ms, a waiter also ends the silent holder of a
+ * transaction lock, even a healthy one. SQLite has no take-over (docs/operation/take-over.md). */
 HF_API int hf_install_guards_with(hf_db db, const hf_install_options *options, hf_error *err);
 
 /* ------------------------------------------------------------------ a transaction lock ------------------------ */
@@ -179,7 +179,7 @@ typedef struct hf_lock_in_options {
     uint32_t    size; /* set by HF_LOCK_IN_OPTIONS */
     hf_work_fn *work; /* runs once the names are locked; may be NULL */
     void       *arg;
-    hf_db       spare; /* an idle second connection, for take-over on MySQL; may be left out */
+    hf_db       spare; /* an idle second connection, for take-over and pruning on MySQL; may be left out */
 } hf_lock_in_options;
 
 #define HF_LOCK_IN_OPTIONS(...) HF_MAKE_OPTIONS_(hf_lock_in_options, __VA_ARGS__)
@@ -200,10 +200,10 @@ typedef struct hf_lock_in_options {
  *
  * A protected table on MySQL accepts writes only while options->work runs.
  *
- * On MySQL, take-over comes when the wait has timed out. A call with options->spare then ends the silent holder, waits
- * once more, and so passes. Inside hf_transact(), the holder is ended after the rollback: that call returns HF_BUSY,
- * and the next one passes. Any other call ends nobody. Nor does an hf_transact() that repeats the silent holder's own
- * key, because it waits for that key before its work begins.
+ * Take-over applies to this lock only after take_over_ms has set it. On MySQL, it comes when the wait has timed out. A
+ * call with options->spare then ends the silent holder, waits for another second, and so passes. Inside hf_transact(),
+ * the holder is ended after the rollback: that call returns HF_BUSY, and the next one passes. Any other call ends
+ * nobody. Nor does an hf_transact() that repeats the silent holder's own key, because it waits for that key first.
  *
  * HF_OK            the names are locked, and the work, if any, has succeeded without losing them.
  * HF_BUSY          the wait has timed out. If no work has begun, the transaction can go on.

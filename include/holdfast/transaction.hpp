@@ -8,7 +8,6 @@
 //      holdfast::transaction_options options;
 //      options.key = "order:1001";
 //      options.request = "25 EUR";
-//      options.keep = holdfast::forever;
 //      auto outcome = holdfast::transact(client, {"account:7"}, hf_libpq(conn), [](holdfast::transaction &tx) {
 //          tx.sql("UPDATE account SET balance = balance - $1 WHERE id = $2", 25, 7);
 //          return "paid";
@@ -26,7 +25,7 @@ namespace holdfast
 
 struct transaction_options {
     std::optional<std::string> key{}, request{};
-    milliseconds               keep{};
+    milliseconds               keep{}; // 0: for ever
     timeout                    wait{forever};
     int                        retries{};
     std::string                every{}, zone{};

@@ -38,10 +38,9 @@ static int try_opening(const hf__plan *plan, hf__scope *scope)
  */
 static int open_scope(const hf__plan *plan, hf__scope *scope)
 {
-    hf__wait wait =
-        hf__wait_begin(plan->wait_ms == HF_FOREVER ? HF_DATABASE_WAIT_MS : plan->wait_ms, plan->options.stop);
-    int  conflicts = 0, status;
-    bool is_slice;
+    hf__wait wait = hf__wait_begin(hf__wait_left_in_database_ms(*plan->wait), plan->wait->stop);
+    int      conflicts = 0, status;
+    bool     is_slice;
 
     do {
         int64_t left_ms = hf__wait_left_ms(wait);
@@ -63,7 +62,9 @@ static int run_work(const hf__plan *plan, hf__scope *scope)
             "the store has this period of \"%.100s\" as done, but this database has no mark of it; give each "
             "database its own key. After a restore, `holdfast break` lets the period run again",
             plan->options.key);
-    int status = hf__tx_work_run(plan->session, scope, plan->work, plan->arg);
+    int64_t begun_us = hf__now_us();
+    int     status = hf__tx_work_run(plan->session, scope, plan->work, plan->arg);
+    hf__wait_exclude(plan->wait, begun_us);
     if (status == HF_OK && plan->options.every != NULL && scope->result.len >= HF_RESULT_MAX)
         return hf__fail(err, HF_EINVALID, "with `every`, a result must be shorter than %d bytes, but this one has %zu",
                         HF_RESULT_MAX, scope->result.len);
@@ -83,8 +84,9 @@ static int set_outcome(const hf__plan *plan, const hf__scope *scope)
 static int commit(const hf__plan *plan, hf__scope *scope)
 {
     hf__session *session = plan->session;
-    int          status = plan->dialect->commit(scope);
 
+    scope->wait_ms = hf__wait_left_in_database_ms(*plan->wait);
+    int status = plan->dialect->commit(scope);
     session->has_committed = status == HF_OK;
     if (status != HF_OK && session->reply.failed)
         hf__session_note_take_over(session, &session->reply.error, &session->err);

@@ -57,7 +57,7 @@ static int prepare_call(lock_plan *plan, const char *const names[], size_t count
         return hf__fail(&plan->session.err, HF_EINVALID, "the wait must not be negative");
     plan->names = names;
     plan->count = count;
-    plan->call.wait_ms = wait_ms == HF_FOREVER ? HF_DATABASE_WAIT_MS : wait_ms;
+    plan->call.wait = hf__wait_begin(wait_ms, NULL);
     plan->call.scope = plan->outer != NULL ? hf__tx_scope(plan->outer) : NULL;
     int status = hf__digests_of(&plan->call.digests, names, count, &plan->session.err);
     if (status == HF_OK)
@@ -104,6 +104,8 @@ static int run(lock_plan *plan)
 {
     int status = choose_tag(plan);
 
+    if (plan->call.spare != NULL && plan->dialect == &hf__scope_mysql)
+        hf__sweep_now_and_then(plan->call.spare);
     if (status != HF_OK || (status = lock_and_count(plan)) != HF_OK)
         return status;
     if (plan->dialect != &hf__scope_sqlite)

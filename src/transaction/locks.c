@@ -37,19 +37,19 @@ static void ping(void *arg)
 }
 
 /* MySQL limits an idle transaction only through wait_timeout, which also ends a connection that has none. */
-int hf__tx_lock_await(const hf__plan *plan, hf_lock *lock, int64_t wait_ms, const hf_stop *stop)
+int hf__tx_lock_await(const hf__plan *plan, hf_lock *lock)
 {
     if (plan->dialect == &hf__scope_mysql)
         hf__chore_begin((hf__chore){ping, plan->session, PING_PAUSE_MS});
-    int status = hf_acquire_stoppable(lock, wait_ms, stop, NULL, &plan->session->err);
+    int status = hf_acquire_stoppable(lock, hf__wait_left_ms(*plan->wait), plan->wait->stop, NULL, &plan->session->err);
     hf__chore_end();
     return status;
 }
 
-static int acquire(hf__tx_locks *locks, const hf__plan *plan, hf__wait wait)
+static int acquire(hf__tx_locks *locks, const hf__plan *plan)
 {
     hf_lock *lock = locks->all != NULL ? locks->all : locks->members[0];
-    int      status = hf__tx_lock_await(plan, lock, hf__wait_left_ms(wait), wait.stop);
+    int      status = hf__tx_lock_await(plan, lock);
 
     if (status == HF_OK)
         locks->held = lock;
@@ -72,7 +72,7 @@ static int collect_stamps(hf__tx_locks *locks, hf_lock *job, hf_error *err)
     return status;
 }
 
-int hf__tx_locks_acquire(hf__tx_locks *locks, const hf__plan *plan, hf_lock *job, hf__wait wait)
+int hf__tx_locks_acquire(hf__tx_locks *locks, const hf__plan *plan, hf_lock *job)
 {
     hf_error *err = &plan->session->err;
     size_t    most = plan->count + 1;
@@ -82,7 +82,7 @@ int hf__tx_locks_acquire(hf__tx_locks *locks, const hf__plan *plan, hf_lock *job
         return hf__session_out_of_memory(plan->session);
     int status = create_handles(locks, plan, job, err);
     if (status == HF_OK && locks->count > 0)
-        status = acquire(locks, plan, wait);
+        status = acquire(locks, plan);
     return status == HF_OK ? collect_stamps(locks, job, err) : status;
 }
 

@@ -7,6 +7,7 @@
 #include "base/options.h"
 #include "base/time/clock.h"
 #include "transaction/dialects/dialects.h"
+#include "transaction/values/digests.h"
 
 #define DAY_MS INT64_C(86400000)
 #define KEEP_MIN_MS 100
@@ -32,8 +33,6 @@ static const char *mistake_in(const hf__plan *plan, const hf_options *lock)
 {
     if (plan->work == NULL)
         return "the `work` argument is NULL";
-    if (plan->wait_ms < 0)
-        return "the wait must not be negative";
     if (plan->count == 0 && plan->options.key == NULL)
         return "a transaction needs names to lock, a key, or both";
     if (plan->client == NULL && (plan->count > 0 || plan->options.every != NULL))
@@ -48,7 +47,8 @@ static const char *mistake_in(const hf__plan *plan, const hf_options *lock)
 
 static hf__key_mark mark_of(const hf_tx_options *options)
 {
-    hf__key_mark mark = {.key = options->key, .keep_ms = options->keep_ms != 0 ? options->keep_ms : DAY_MS};
+    int64_t      default_ms = options->every != NULL ? DAY_MS : KEEP_MAX_MS;
+    hf__key_mark mark = {.key = options->key, .keep_ms = options->keep_ms != 0 ? options->keep_ms : default_ms};
 
     if (options->request != NULL)
         hf__hex_digest(mark.request, options->request,
@@ -69,6 +69,9 @@ int hf__plan_complete(hf__plan *plan, const hf_tx_options *options)
         plan->options.keep_ms = KEEP_MAX_MS;
     if ((mistake = mistake_in(plan, &lock)) != NULL)
         return hf__fail(err, HF_EINVALID, "%s", mistake);
+    if (hf__names_check(plan->names, plan->count, err) != HF_OK)
+        return HF_EINVALID;
+    plan->wait->stop = plan->options.stop;
     plan->mark = mark_of(&plan->options);
     plan->begun_ms = hf__wall_us() / HF_US_PER_MS;
     return hf__scope_dialect_of(plan->session, &plan->dialect);

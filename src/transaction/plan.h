@@ -9,7 +9,7 @@ typedef struct hf__plan {
     hf_client         *client;
     const char *const *names;
     size_t             count;
-    int64_t            wait_ms;
+    hf__wait          *wait; /* one limit for all waits of the call */
     hf_work_fn        *work;
     void              *arg;
     hf_outcome        *outcome; /* may be NULL */

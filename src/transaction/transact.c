@@ -14,10 +14,10 @@
 #define PAUSE_DOUBLINGS 5
 #define OUTCOME_SIZE_MIN (offsetof(hf_outcome, result_len) + sizeof(size_t))
 
-static int run_locked(const hf__plan *plan, hf_lock *job, hf__wait wait, hf__buffer *result)
+static int run_locked(const hf__plan *plan, hf_lock *job, hf__buffer *result)
 {
     hf__tx_locks locks;
-    int          status = hf__tx_locks_acquire(&locks, plan, job, wait);
+    int          status = hf__tx_locks_acquire(&locks, plan, job);
 
     if (status == HF_OK)
         status = hf__tx_attempt(plan, locks.stamps, result);
@@ -27,13 +27,13 @@ static int run_locked(const hf__plan *plan, hf_lock *job, hf__wait wait, hf__buf
 
 /* The database's mark decides whether a period is done, and the store gets a copy. If that copy fails, the next caller
  * finds the database's mark, and makes the copy then. */
-static int run_period(const hf__plan *plan, hf_lock *job, hf__wait wait, hf__buffer *result)
+static int run_period(const hf__plan *plan, hf_lock *job, hf__buffer *result)
 {
     hf_period period;
 
     hf_once_period(job, &period);
     hf__plan in_period = hf__plan_for_period(plan, &period);
-    int      status = run_locked(&in_period, job, wait, result);
+    int      status = run_locked(&in_period, job, result);
     if (status == HF_OK || status == HF_RESULT_LOST)
         hf_complete(job, result->bytes, result->len, NULL);
     else
@@ -68,7 +68,7 @@ static int confirm_period(const hf__plan *plan, hf_lock *job, hf__buffer *result
 }
 
 /* No store keeps its mark as long as the database can. */
-static int run_job(const hf__plan *plan, hf__wait wait, hf__buffer *result)
+static int run_job(const hf__plan *plan, hf__buffer *result)
 {
     const hf_tx_options   *given = &plan->options;
     int64_t                keep_ms = given->keep_ms < HF_LEASE_MAX_MS ? given->keep_ms : HF_LEASE_MAX_MS;
@@ -80,9 +80,9 @@ static int run_job(const hf__plan *plan, hf__wait wait, hf__buffer *result)
     int      status = hf_once(&job, plan->client, given->key, once, given->lock, &plan->session->err);
 
     if (status == HF_OK)
-        status = hf__tx_lock_await(plan, job, plan->wait_ms, wait.stop);
+        status = hf__tx_lock_await(plan, job);
     if (status == HF_OK)
-        status = run_period(plan, job, wait, result);
+        status = run_period(plan, job, result);
     else if (status == HF_DONE)
         status = confirm_period(plan, job, result);
     hf_free(job);
@@ -91,9 +91,8 @@ static int run_job(const hf__plan *plan, hf__wait wait, hf__buffer *result)
 
 static int run_once(const hf__plan *plan)
 {
-    hf__wait   wait = hf__wait_begin(plan->wait_ms, plan->options.stop);
     hf__buffer result = {0};
-    int status = plan->options.every != NULL ? run_job(plan, wait, &result) : run_locked(plan, NULL, wait, &result);
+    int        status = plan->options.every != NULL ? run_job(plan, &result) : run_locked(plan, NULL, &result);
 
     hf__buffer_finish(&result);
     if (status != HF_OK)
@@ -111,7 +110,8 @@ static int run_with_retries(const hf__plan *plan)
             HF_COUNT(stale);
         if ((status != HF_STALE && status != HF_RETRY) || retries == plan->options.retries)
             return status;
-        if (hf__wait_pause(pause_ms, plan->options.stop, &plan->session->err) != HF_OK)
+        int64_t left_ms = hf__wait_left_ms(*plan->wait);
+        if (hf__wait_pause(pause_ms < left_ms ? pause_ms : left_ms, plan->options.stop, &plan->session->err) != HF_OK)
             return HF_CANCELLED;
         HF_COUNT(retried);
     }
@@ -142,6 +142,8 @@ static int check_and_run(hf__plan plan, hf_db db, const hf_tx_options *options, 
     plan.session = &session;
     if ((status = hf__session_init(&session, db)) == HF_OK && (status = hf__plan_complete(&plan, options)) == HF_OK)
         status = run_with_retries(&plan);
+    if (session.has_committed && plan.dialect == &hf__scope_mysql)
+        hf__sweep_now_and_then(&session);
     count_outcome(&session, status);
     return hf__session_end(&session, status, err);
 }
@@ -149,7 +151,10 @@ static int check_and_run(hf__plan plan, hf_db db, const hf_tx_options *options, 
 int hf_transact(hf_client *client, const char *const names[], size_t count, int64_t wait_ms, hf_db db, hf_work_fn *work,
                 void *arg, const hf_tx_options *options, hf_outcome *outcome, hf_error *err)
 {
-    hf__plan plan = {.client = client, .names = names, .count = count, .wait_ms = wait_ms, .work = work, .arg = arg};
+    if (wait_ms < 0)
+        return hf__fail(err, HF_EINVALID, "the wait must not be negative");
+    hf__wait wait = hf__wait_begin(wait_ms, NULL);
+    hf__plan plan = {.client = client, .names = names, .count = count, .wait = &wait, .work = work, .arg = arg};
 
     if (outcome == NULL)
         return check_and_run(plan, db, options, err);

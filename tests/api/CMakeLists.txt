@@ -110,6 +110,12 @@ if(HF_HAS_CXX AND TARGET PkgConfig::SQLITE)
   set_target_properties(test_api-cxx PROPERTIES CXX_STANDARD 20)
   target_link_libraries(test_api-cxx PRIVATE Holdfast::holdfast PkgConfig::SQLITE Threads::Threads)
   hf_test_command(NAME api-cxx-sqlite COMMAND test_api-cxx sqlite:cxx.db)
+  foreach(result false 1)
+    hf_test_command(NAME api-cxx-refuses-${result}
+                    COMMAND ${CMAKE_CXX_COMPILER} -std=c++17 -fsyntax-only -DRESULT=${result}
+                            -I${PROJECT_SOURCE_DIR}/include ${CMAKE_CURRENT_SOURCE_DIR}/cxx_refused.cpp)
+    set_tests_properties(api-cxx-refuses-${result} PROPERTIES PASS_REGULAR_EXPRESSION "to fail, it throws")
+  endforeach()
   if(HF_TEST_REDIS)
     hf_test_command(NAME api-cxx-redis COMMAND with_store redis $<TARGET_FILE:test_api-cxx> @URL@)
   endif()

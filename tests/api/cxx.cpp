@@ -128,12 +128,12 @@ static void work_is_done_once_and_guarded(const holdfast::client &a)
     EXPECT_THROW(HF_EINVALID, holdfast::guard_schema("oracle"));
 }
 
-static void a_number_is_replayed_as_its_digits()
+static void a_null_pointer_is_no_result()
 {
-    const holdfast::once job(holdfast::client("memory:"), "number");
+    const holdfast::once job(holdfast::client("memory:"), "text");
 
-    EXPECT(job.run([](const holdfast::grant &) { return 1001; }).result == "1001");
-    EXPECT(job.run([](const holdfast::grant &) { return 0.5; }).result == "1001");
+    EXPECT_THROW(HF_EINVALID, job.run([](const holdfast::grant &) -> const char * { return nullptr; }));
+    EXPECT(job.run([](const holdfast::grant &) { return std::string_view("1001"); }).result == "1001");
 }
 
 // Another connection keeps the store's file locked until the client has seen its completion fail.
@@ -232,7 +232,7 @@ try {
     a_loss_is_never_silent(argv[1]);
     stops_end_waits(a);
     work_is_done_once_and_guarded(a);
-    a_number_is_replayed_as_its_digits();
+    a_null_pointer_is_no_result();
     a_mark_outlasts_a_short_outage();
     permits_and_c_options(a);
     EXPECT(sqlite3_open(":memory:", &db) == SQLITE_OK);

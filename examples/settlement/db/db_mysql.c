@@ -88,7 +88,6 @@ static void *my_open(const char *location)
     url_check_params(&uri.query);
     my_connect(my, &uri);
     uriFreeUriMembersA(&uri);
-    my_execute(my, "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED");
     return my;
 }
 

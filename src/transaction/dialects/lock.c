@@ -50,7 +50,7 @@ static int call_routine(const hf__lock_call *call)
         hf__buffer_print(&sql, "SELECT holdfast_begin_work('%s', '", call->tag);
     else
         hf__buffer_print(&sql, "SELECT holdfast_lock('#holdfast-digests:");
-    hf__buffer_print(&sql, "%s', %" PRId64 ")", call->digests.bytes, call->wait_ms);
+    hf__buffer_print(&sql, "%s', %" PRId64 ")", call->digests.bytes, hf__wait_left_in_database_ms(call->wait));
     int status = sql.failed ? hf__session_out_of_memory(call->session) : run_with(call, sql.bytes, NULL, 0);
     hf__buffer_finish(&sql);
     return status;
@@ -171,15 +171,16 @@ int hf__lock_in_mysql(const hf__lock_call *call)
     hf_error *err = &call->session->err;
     bool      needs_take_over = false;
 
-    int status = enter(call, call->wait_ms, &needs_take_over);
+    int status = enter(call, hf__wait_left_in_database_ms(call->wait), &needs_take_over);
     if (!needs_take_over)
         return status;
+    int64_t left_ms = hf__wait_left_in_database_ms(call->wait);
     if (call->spare == NULL && call->scope == NULL)
         add_note(err, "take-over needs a second connection in the option `spare`", "");
     else if (call->spare == NULL)
         defer_take_over(call);
     else if (hf__end_silent_holders(call->spare, call->digests.bytes, call->shown, err) && status == HF_BUSY)
-        return enter(call, call->wait_ms > ROLLBACK_WAIT_MS ? call->wait_ms : ROLLBACK_WAIT_MS, &needs_take_over);
+        return enter(call, left_ms > ROLLBACK_WAIT_MS ? left_ms : ROLLBACK_WAIT_MS, &needs_take_over);
     return status;
 }
 
@@ -218,7 +219,7 @@ static bool has_read(hf__session *session)
 int hf__lock_in_sqlite(const hf__lock_call *call)
 {
     hf__session *session = call->session;
-    hf__wait     wait = hf__wait_begin(call->wait_ms, NULL);
+    hf__wait     wait = hf__wait_begin(hf__wait_left_in_database_ms(call->wait), NULL);
 
     if (!session->adapter.in_transaction(session->connection))
         return refuse_without_transaction(call);

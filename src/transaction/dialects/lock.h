@@ -12,7 +12,7 @@ typedef struct hf__lock_call {
     hf__scope   *scope;   /* NULL unless hf_transact() runs the transaction */
     hf__buffer   digests; /* of hf__digests_of() */
     const char  *shown;   /* the names, for a message */
-    int64_t      wait_ms;
+    hf__wait     wait;
     char         tag[HF_ID_HEX]; /* of the work; empty: the call only locks */
 } hf__lock_call;
 

@@ -12,6 +12,7 @@
 
 #define KEY_HAS_MARK 31006 /* LK006 */
 #define LARGE_STATEMENT (128u << 10)
+#define CALLS_PER_SWEEP 64
 
 /* Otherwise the setting completion_type could begin another transaction, or close the connection. */
 #define AND_NOTHING_ELSE " AND NO CHAIN NO RELEASE"
@@ -84,6 +85,12 @@ static void roll_back(hf__session *session)
 {
     hf__session_clean_up(session, hf_guard_statement("mysql", "clear"));
     hf__session_clean_up(session, "ROLLBACK" AND_NOTHING_ELSE);
+}
+
+void hf__sweep_now_and_then(hf__session *idle)
+{
+    if (hf__random_below(CALLS_PER_SWEEP) == 0 && !hf__session_try(idle, "CALL holdfast_sweep()", NULL, 0))
+        hf__session_try(idle, "ROLLBACK" AND_NOTHING_ELSE, NULL, 0); /* an interrupted procedure runs no handler */
 }
 
 static bool is_listed(const char *existing, const char brackets[2], const char *name)

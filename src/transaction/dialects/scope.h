@@ -28,7 +28,7 @@ typedef struct hf__scope {
     hf__session *session;
     hf__stamps   stamps;
     hf__key_mark mark;
-    int64_t      wait_ms; /* of the opening, for other transactions */
+    int64_t      wait_ms; /* of the opening or the commit, for other transactions */
     char         nonce[HF_ID_HEX];
 
     bool       is_done; /* the opening has found the key's work done */
@@ -53,6 +53,9 @@ typedef struct hf__scope_dialect {
 } hf__scope_dialect;
 
 extern const hf__scope_dialect hf__scope_postgresql, hf__scope_mysql, hf__scope_sqlite;
+
+/* On MySQL, one call in 64 prunes a few rows. The session has no transaction. A failure is ignored. */
+void hf__sweep_now_and_then(hf__session *idle);
 
 /* These build the call of a routine in scope->sql, and send it. The nonce is always its first argument. */
 void hf__routine_begin(hf__scope *scope, const char *verb_and_name);

@@ -16,6 +16,7 @@
 #define DIGEST_PREFIX "#holdfast-sha256-"
 #define DIGEST_NAME_SIZE (sizeof DIGEST_PREFIX + HF_DIGEST_HEX)
 #define PAUSE_MAX_MS 10
+#define COMMIT_WAIT_MS 1000 /* at least, so that a passing reader does not undo a finished work */
 
 static const char find_state[] = "SELECT CASE WHEN request GLOB '" OPEN_PREFIX "*' THEN 'unfinished'"
                                  " WHEN request <> ?2 THEN 'mismatch' ELSE 'done:' || lower(hex(result)) END"
@@ -61,9 +62,10 @@ static void roll_back(hf__session *session)
 }
 
 /* Without a write-ahead log, a commit must wait for the readers. */
-static int end_writing(hf__session *session)
+static int end_writing(hf__session *session, int64_t wait_ms)
 {
-    int status = send_until_free(session, hf__session_run_commit, "COMMIT", HF_DATABASE_WAIT_MS);
+    int status =
+        send_until_free(session, hf__session_run_commit, "COMMIT", wait_ms > COMMIT_WAIT_MS ? wait_ms : COMMIT_WAIT_MS);
 
     if (status == HF_OK)
         vacate(session);
@@ -126,7 +128,7 @@ static int commit(hf__scope *scope)
 
     if (status == HF_OK && scope->mark.key != NULL)
         status = close_mark(scope);
-    return status == HF_OK ? end_writing(scope->session) : status;
+    return status == HF_OK ? end_writing(scope->session, scope->wait_ms) : status;
 }
 
 static int run_schema_after(hf__session *session, const char *opening)
@@ -136,7 +138,7 @@ static int run_schema_after(hf__session *session, const char *opening)
     if (status == HF_OK)
         status = hf__session_run_schema(session);
     if (status == HF_OK)
-        status = end_writing(session);
+        status = end_writing(session, HF_DATABASE_WAIT_MS);
     roll_back(session);
     return status;
 }

@@ -139,15 +139,15 @@ static int report(const hf__sql_error *error, int status, const char *summary, h
     return status;
 }
 
-/* The server's message mentions take-over only if that is on, and applies to this wait. */
+/* The server's message mentions take-over only if that applies to this wait. */
 static int report_timeout(const hf__sql_error *error, hf_error *err)
 {
     report(error, HF_BUSY, "the wait for another transaction has timed out", err);
     size_t len = strlen(err->text);
     if (!is_sqlite(error, SQLITE_BUSY) && !says(error, "take-over"))
         snprintf(err->text + len, sizeof err->text - len,
-                 "; if take-over is off, holdfast_take_over() lets the next holder of a lock end it; if it is on, "
-                 "lock a name beside each key, or end that transaction by hand: see docs/operation/take-over.md");
+                 "; if that transaction is stuck, end it by hand, or let holdfast_take_over() end the silent holders "
+                 "of transaction locks: see docs/operation/take-over.md");
     return HF_BUSY;
 }
 

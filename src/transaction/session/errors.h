@@ -16,7 +16,7 @@ void hf__sql_error_set(hf__sql_error *error, const char *sqlstate, int number, c
 /* Whether its code says that an open connection was lost. */
 bool hf__sql_error_is_lost_connection(const hf__sql_error *error);
 
-/* Whether a lock on MySQL has timed out while take-over is on, or perhaps under innodb_rollback_on_timeout. */
+/* Whether a lock on MySQL has timed out and take-over applies to it, or perhaps under innodb_rollback_on_timeout. */
 bool hf__sql_error_needs_take_over(const hf__sql_error *error, bool wait_is_over);
 
 /* Counts a take-over on MySQL, and warns of it with the server's description. */

@@ -113,8 +113,7 @@ void hf__session_note_take_over(hf__session *session, const hf__sql_error *error
         return;
     if (hf__now_us() - session->exposed_us >= SHORTEST_SILENCE_US)
         snprintf(err->text + len, sizeof err->text - len,
-                 "; if take-over is on, it may have ended this transaction because it was silent: "
-                 "see docs/operation/take-over.md");
+                 "; take-over may have ended this transaction because it was silent: see docs/operation/take-over.md");
     if (err->status == HF_EDATABASE)
         hf__error_set_temporary(err);
 }

@@ -19,6 +19,19 @@ int64_t hf__wait_left_ms(hf__wait wait)
     return wait.until_us == HF_NEVER_US ? HF_FOREVER : hf__ms_until(wait.until_us, hf__now_us());
 }
 
+int64_t hf__wait_left_in_database_ms(hf__wait wait)
+{
+    return wait.until_us == HF_NEVER_US ? HF_DATABASE_WAIT_MS : hf__wait_left_ms(wait);
+}
+
+void hf__wait_exclude(hf__wait *wait, int64_t begun_us)
+{
+    int64_t spent_us = hf__now_us() - begun_us;
+
+    if (wait->until_us < HF_NEVER_US - spent_us)
+        wait->until_us += spent_us;
+}
+
 int hf__wait_check_stop(const hf_stop *stop, hf_error *err)
 {
     return hf_stop_requested(stop) ? hf__fail(err, HF_CANCELLED, "the wait was cancelled") : HF_OK;

@@ -17,6 +17,12 @@ hf__wait hf__wait_begin(int64_t wait_ms, const hf_stop *stop);
 /* Returns HF_FOREVER for a wait without a limit. */
 int64_t hf__wait_left_ms(hf__wait wait);
 
+/* What is left for one wait in the database, which always has a limit. */
+int64_t hf__wait_left_in_database_ms(hf__wait wait);
+
+/* Gives back the time since begun_us, which was no wait. */
+void hf__wait_exclude(hf__wait *wait, int64_t begun_us);
+
 /* Returns HF_CANCELLED if the stop is requested, otherwise HF_OK. */
 int hf__wait_check_stop(const hf_stop *stop, hf_error *err);
 

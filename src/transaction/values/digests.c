@@ -8,7 +8,7 @@
 #include "base/name.h"
 #include "transaction/values/hex.h"
 
-static int check_names(const char *const names[], size_t count, hf_error *err)
+int hf__names_check(const char *const names[], size_t count, hf_error *err)
 {
     int status = HF_OK;
 
@@ -42,7 +42,7 @@ int hf__digests_of(hf__buffer *list, const char *const names[], size_t count, hf
 {
     if (names == NULL || count == 0)
         return hf__fail(err, HF_EINVALID, "a transaction lock needs at least one name");
-    if (check_names(names, count, err) != HF_OK)
+    if (hf__names_check(names, count, err) != HF_OK)
         return HF_EINVALID;
     return add_sorted(list, names, count) ? HF_OK : hf__fail(err, HF_EEXHAUSTED, "out of memory for the names");
 }

@@ -15,7 +15,7 @@ BOUND_S = 45  # for a correct call, from the start of the fault
 LEASE, WAIT = f"lease={1000 * LEASE_S}", f"wait={1000 * BOUND_S}"
 SHORT_WAIT = f"wait={1000 * (LEASE_S + SILENCE_S + 5)}"
 WRITE = rb"(?i)update\s+\S*account"
-ENDED = "it may have ended this transaction"
+ENDED = "may have ended this transaction"
 
 
 def with_take_over(function, **arguments):
@@ -117,16 +117,15 @@ def cut_without_a_lock(trial):
 def busy_error_advises(trial):
     """Until the silence has passed, the earlier holder can commit."""
     paused, later = trial.bench.worker(0), trial.bench.worker(1)
-    for silence_s, advice in (0, "holdfast_take_over"), (3600, "not yet been silent"):
-        trial.database.take_over(silence_s)
-        paused.start(trial.lock, *trial.payment, "pause")
-        paused.await_pause()
-        trial.take_lock_away()
-        outcome = later(trial.lock, "wait=500", *trial.payment)
-        if outcome.code != "HF_BUSY" or advice not in outcome.text:
-            raise Refused(f"{outcome.code} {outcome.text}")
-        paused.resume()
-        paused.finish().require_ok()
+    trial.database.take_over(3600)
+    paused.start(trial.lock, *trial.payment, "pause")
+    paused.await_pause()
+    trial.take_lock_away()
+    outcome = later(trial.lock, "wait=500", *trial.payment)
+    if outcome.code != "HF_BUSY" or "not yet been silent" not in outcome.text:
+        raise Refused(f"{outcome.code} {outcome.text}")
+    paused.resume()
+    paused.finish().require_ok()
 
 
 def transfer_beside_deposits(trial):
@@ -172,7 +171,7 @@ def cells_of(bench):
     yield "dead-in-a-period", "transact", dies(terms=lambda t: [t.lock, t.key, LEASE, "every=360d"])
     if bench.database.dialect == "postgresql":
         yield "dead-without-a-lock", "transact", dies(terms=lambda t: [t.key])
-    yield "frozen-holder", "transact", with_take_over(holder_freezes)
+    yield "frozen-holder", "transact", holder_freezes
     for step, pattern in ("close", CLOSING), ("commit", COMMIT + rb"|holdfast_commit\("):
         yield f"ended-in-the-{step}", "transact", with_take_over(request_never_arrives, pattern=pattern)
     yield "ended-without-a-lock", "transact", with_take_over(cut_without_a_lock)

@@ -11,6 +11,7 @@ from harness import Connection, Relay
 from wire import WIRES
 
 PATIENCE = 120  # seconds for anything that must happen
+SWEEP = b"CALL holdfast_sweep"  # follows a call by chance, so no cell sees it
 SO_ATTACH_FILTER, BPF_RET = 26, 6
 DROP_ALL = ctypes.create_string_buffer(struct.pack("HBBI", BPF_RET, 0, 0, 0))
 
@@ -59,14 +60,15 @@ class Link(Connection):
     def on_request(self, data):
         if (round_trip := self.round_trip) is None:
             round_trip = self.round_trip = RoundTrip(self)
-            self.relay.round_trips.append(round_trip)
+            if SWEEP not in data:
+                self.relay.round_trips.append(round_trip)
         round_trip += data
         trap = self.relay.take_trap(data)
         if trap and trap.holds_reply:
             self.trap = trap
         elif trap:
             trap.spring(self)
-        return self.wire.on_request(data, self.relay.on_statement)
+        return self.wire.on_request(data, None if SWEEP in data else self.relay.on_statement)
 
     def on_reply(self, data):
         """A prepared COMMIT has no text in the request, but PostgreSQL's reply names it."""

@@ -3,11 +3,13 @@
 import functools
 import hashlib
 import re
+import time
 
 from mistakes import COMMITTING, STAMP
+from proxy import PATIENCE
 from trial import Wrong
 
-DAY_MS = 86_400_000
+DAY_MS, FOR_EVER_MS = 86_400_000, 10**14
 
 
 def digest_of(text):
@@ -40,7 +42,7 @@ def three_names(trial):
 
 def terms_arrive(trial, keep_ms):
     worker, (names, locks) = trial.bench.worker(0), three_names(trial)
-    words = [*locks, trial.key, *[f"keep={keep_ms}"] * (keep_ms != DAY_MS), *trial.payment]
+    words = [*locks, trial.key, *[f"keep={keep_ms}"] * (keep_ms != FOR_EVER_MS), *trial.payment]
     trial.expect(worker(*words, "request=10 EUR", "result=paid"), "ok paid", runs=1, effects=1)
     for name in names:
         stamp_of(trial.database, name)
@@ -106,6 +108,34 @@ def wait_arrives(trial):
         raise Wrong(f"the wait is not among the arguments: {sent}")
 
 
+def one_limit(trial):
+    """The database gets only what the wait for the store's lock has left."""
+    worker = trial.bench.worker(0)
+    worker(trial.lock).require_ok()
+    worker.proxy.round_trips.clear()
+    with trial.bench.options.locks.lock(trial.name, timeout=PATIENCE):
+        worker.start(trial.lock, trial.key, "wait=7999000")
+        time.sleep(3)
+    worker.finish().require_ok()
+    waits = [int(each) for each in re.findall(rb"\b7[89]\d{5}\b", b"".join(worker.proxy.round_trips))]
+    if not waits or max(waits) > 7_998_500:
+        raise Wrong(f"after 3 of its 7,999 seconds, the call has given the database {waits} ms")
+
+
+def work_is_no_wait(trial):
+    """A retry gets the rest of the limit, from which the first work's time is not taken."""
+    worker = trial.bench.worker(0)
+    worker.proxy.round_trips.clear()
+    worker.start(trial.lock, "wait=7999000", "retries=1", "pause", "sql=SIGNAL SQLSTATE '40001' SET MYSQL_ERRNO = 1213")
+    worker.await_pause()
+    time.sleep(3)
+    worker.resume()
+    outcome = worker.finish()
+    waits = [int(each) for each in re.findall(rb"\b7[89]\d{5}\b", b"".join(worker.proxy.round_trips))]
+    if outcome.runs != 2 or len(waits) != 2 or not 0 <= waits[0] - waits[1] < 3000:
+        raise Wrong(f"the attempts have given the database {waits} ms, and the outcome is {outcome}")
+
+
 def stale_retries(trial):
     """Each retry needs a new grant."""
     worker = trial.bench.worker(0)
@@ -136,7 +166,7 @@ def failure_in_a_period(trial):
 
 
 def mark_of_a_period(trial):
-    """It names its period, and lasts as long. Without it, the store's mark alone is no success, except in Python."""
+    """It names its period, and lasts as long. Without it, the store's mark alone is no success."""
     worker, words = trial.bench.worker(0), [trial.key, "every=360d", "result=paid", *trial.payment]
     worker(*words).require_ok()
     is_long = "keep > interval '359 days'" if trial.database.dialect == "postgresql" else f"keep_ms > {359 * DAY_MS}"
@@ -144,7 +174,7 @@ def mark_of_a_period(trial):
     if [bool(row[0]) for row in trial.database(f"SELECT {is_long} FROM {mark}")] != [True]:
         raise Wrong(f"the period has the marks {trial.database(f'SELECT * FROM {mark}')}")
     trial.database(f"DELETE FROM {mark}")
-    trial.expect(worker(*words), "ok paid" if trial.bench.language == "python" else "HF_MISMATCH", runs=0, effects=1)
+    trial.expect(worker(*words), "HF_MISMATCH", runs=0, effects=1)
     trial.require_nothing_held()
 
 
@@ -162,7 +192,7 @@ def lock_outlasts_the_commit(trial):
 
 IN_BOTH_FORMS = {
     "terms-arrive": functools.partial(terms_arrive, keep_ms=3 * DAY_MS),
-    "default-keep": functools.partial(terms_arrive, keep_ms=DAY_MS),
+    "default-keep": functools.partial(terms_arrive, keep_ms=FOR_EVER_MS),
     "key-alone": key_alone,
     **{f"stale-{position}-of-3": functools.partial(stale_stamp, position=position) for position in (1, 2, 3)},
     "failed-work": functools.partial(failure_is_undone, step="fail", code="failed"),
@@ -183,9 +213,10 @@ IN_AN_OWN_TRANSACTION = {
 
 def cells_of(bench):
     """Yields the name, the form and the function of each cell."""
-    cells = IN_BOTH_FORMS
+    cells, own = IN_BOTH_FORMS, IN_AN_OWN_TRANSACTION
     if bench.database.dialect == "mysql":  # PostgreSQL's drivers may send numbers in binary
         cells = cells | {"wait-arrives": wait_arrives}
-    yield from ((name, "transact", function) for name, function in (cells | IN_AN_OWN_TRANSACTION).items())
+        own = own | {"one-limit": one_limit, "work-is-no-wait": work_is_no_wait}
+    yield from ((name, "transact", function) for name, function in (cells | own).items())
     if bench.language != "c":
         yield from ((f"joined-{name}", "joined", function) for name, function in cells.items())

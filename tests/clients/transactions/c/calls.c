@@ -406,13 +406,13 @@ static int read_number(hf_tx *tx, void *sql)
     return hf_tx_resultf(tx, "%" PRId64, hf_tx_int(tx, 0, 0));
 }
 
-static void a_key_can_stay_done_for_ever(void **state)
+static void a_key_stays_done_for_ever(void **state)
 {
     char sql[100];
 
     (void)state;
     for (int i = 0; i < 2; i++) {
-        expect(HF_OK, run(add_item, NULL, HF_TX_OPTIONS(.key = "order", .keep_ms = HF_FOREVER)));
+        expect(HF_OK, run(add_item, NULL, HF_TX_OPTIONS(.key = "order")));
         expect(HF_OK, run(add_item, NULL, HF_TX_OPTIONS(.key = "fee", .keep_ms = HF_FOREVER, .every = "360d")));
     }
     assert_int_equal(items(), 2);
@@ -420,6 +420,34 @@ static void a_key_can_stay_done_for_ever(void **state)
              dialect_is("sqlite") ? "julianday" : "");
     expect(HF_OK, run(read_number, sql, NULL));
     assert_string_equal(outcome.result, "2");
+}
+
+static int fail_twice(hf_tx *tx, void *runs)
+{
+    return ++*(int *)runs < 3 ? hf_tx_fail(tx, "40001", 0, "a conflict") : 0;
+}
+
+static void the_limit_ends_no_retry(void **state)
+{
+    int runs = 0;
+
+    (void)state;
+    expect(HF_OK, hf_transact(client, HF_NAMES("a"), 0, db, fail_twice, &runs, HF_TX_OPTIONS(.retries = 2), NULL, &err));
+    assert_int_equal(runs, 3);
+}
+
+static void calls_prune_by_themselves(void **state)
+{
+    char sql[] = "SELECT count(*) FROM holdfast_done";
+
+    (void)state;
+    if (dialect_is("sqlite"))
+        return;
+    expect(HF_OK, run(add_item, NULL, HF_TX_OPTIONS(.key = "old")));
+    assert_null(driver_send(db, "UPDATE holdfast_done SET expires_at = '2020-01-01'"));
+    for (int calls = 0; calls < 10000 && strcmp(outcome.result, "0") != 0; calls++)
+        expect(HF_OK, run(read_number, sql, NULL));
+    assert_string_equal(outcome.result, "0");
 }
 
 static void the_installer_turns_take_over_on(void **state)
@@ -518,7 +546,9 @@ int main(int argc, char *argv[])
         cmocka_unit_test_setup(a_stop_ends_the_wait_for_a_key_or_a_lock, clear),
         cmocka_unit_test_setup(bad_arguments_are_refused, clear),
         cmocka_unit_test_setup(no_setting_changes_how_a_transaction_begins_or_ends, clear),
-        cmocka_unit_test_setup(a_key_can_stay_done_for_ever, clear),
+        cmocka_unit_test_setup(a_key_stays_done_for_ever, clear),
+        cmocka_unit_test_setup(the_limit_ends_no_retry, clear),
+        cmocka_unit_test_setup(calls_prune_by_themselves, clear),
         cmocka_unit_test_setup(the_installer_turns_take_over_on, clear),
         cmocka_unit_test_setup(each_allocation_may_fail, clear),
     };
