@@ -89,7 +89,7 @@ typedef struct hf_tx_options {
     const char       *key;         /* the work of this key commits only once; NULL: each call runs the work */
     const void       *request;     /* binds the key to this payload, of which a digest is kept; may be NULL */
     size_t            request_len; /* in bytes; 0: the request ends with NUL */
-    int64_t           keep_ms;     /* how long the key stays done, from 100 ms; 0: for ever, or with `every` its period */
+    int64_t           keep_ms; /* how long the key stays done, from 100 ms; 0: for ever, or with `every` its period */
     const char       *every;
     const char       *zone;
     int64_t           offset_ms;

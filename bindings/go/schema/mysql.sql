@@ -67,9 +67,10 @@ END
 
 -- Fails if the tables were dropped, unless the table holdfast_afresh allows new ones. Once they exist, it drops that table.
 -- The last call gets the list of existing.sql. It also fails for an outdated procedure, and for a missing definer: a dump
--- names the account that has created the procedures, which another server may lack.
+-- names the account that has created the procedures, which another server may lack. Finally it prunes a little.
 CREATE PROCEDURE IF NOT EXISTS holdfast_check_schema(existing TEXT CHARACTER SET ascii)
 SQL SECURITY INVOKER
+COMMENT 'revision 02'
 BEGIN
     DECLARE was_installed, is_afresh, has_tables BOOLEAN;
     DECLARE message VARCHAR(128) CHARACTER SET utf8mb4;
@@ -104,6 +105,12 @@ BEGIN
             'holdfast LK017: some procedures are outdated; apply the script of: holdfast schema --guards --replace mysql';
     END IF;
     COMMIT; -- as the schema's other statements do, if autocommit is off
+    IF existing IS NOT NULL THEN
+        BEGIN
+            DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN END;
+            CALL holdfast_sweep();
+        END;
+    END IF;
 END
 ----
 CALL holdfast_check_schema(NULL)
@@ -159,14 +166,15 @@ END
 ----
 -- Take-over: its setting, and how a waiter ends a silent holder.
 
--- The setting of take-over, or 0 if that is off.
+-- The setting of take-over. 0 is the default: 5 seconds for the holder of a store's lock, whose loss a higher fence proves,
+-- and no take-over from the holder of a transaction lock, which may be healthy.
 CREATE PROCEDURE IF NOT EXISTS holdfast_silence(OUT silence_s INT)
 BEGIN
     DECLARE EXIT HANDLER FOR 1142, 1146 SET silence_s = 0;
     SELECT COALESCE(MAX(seconds), 0) INTO silence_s FROM holdfast_take_over;
 END
 ----
--- Raises the error for a wait that has ended. It reads no row, and so does not fix the transaction's snapshot.
+-- Raises the error for a transaction lock whose wait has ended. It reads no row, and so does not fix the transaction's snapshot.
 CREATE PROCEDURE IF NOT EXISTS holdfast_refuse_timeout()
 BEGIN
     DECLARE is_on BOOLEAN;
@@ -178,23 +186,23 @@ BEGIN
         'Lock wait timeout exceeded; take-over is on, but needs CALL holdfast_end_silent(...) outside this transaction';
 END
 ----
--- Lets a later holder end a transaction that has been silent for this many seconds. 0 turns that off.
+-- Lets a waiter end any holder that has been silent for this many seconds, also that of a transaction lock.
 CREATE PROCEDURE IF NOT EXISTS holdfast_take_over(silence_s DOUBLE)
 SQL SECURITY INVOKER
-COMMENT 'revision 01'
+COMMENT 'revision 02'
 BEGIN
     DECLARE present_s INT;
     DECLARE own_wait BIGINT DEFAULT @@lock_wait_timeout;
     DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN SET lock_wait_timeout = own_wait; RESIGNAL; END;
 
     IF (silence_s BETWEEN 0 AND 86400 AND silence_s = ROUND(silence_s)) IS NOT TRUE THEN
-        CALL holdfast_refuse('LK003', 'pass the silence in whole seconds, from 1 to 86400, or 0 to turn take-over off');
+        CALL holdfast_refuse('LK003', 'pass the silence in whole seconds, from 1 to 86400, or 0 for the default');
     END IF;
     CALL holdfast_silence(present_s);
     IF silence_s = 0 AND present_s > 0 THEN
         DELETE FROM holdfast_take_over WHERE id = 1;
         BEGIN
-            DECLARE CONTINUE HANDLER FOR 1205 BEGIN END; -- a transaction has the table in use, but an empty one ends nothing
+            DECLARE CONTINUE HANDLER FOR 1205 BEGIN END; -- a transaction has the table in use, but an empty one means the default
             SET lock_wait_timeout = 2;
             DROP TABLE IF EXISTS holdfast_take_over;
             SET lock_wait_timeout = own_wait;
@@ -214,16 +222,21 @@ END
 ----
 -- Ends silent holders, with the rights of its caller. For a stamp in the list, those are the holders with a lower fence. For
 -- a digest, it is the holder of that transaction lock. @holdfast_ended then says what it has ended, or is NULL, and
--- @holdfast_obstacle says why it has spared a transaction. If take-over is off, both are NULL.
+-- @holdfast_obstacle says why it has spared a transaction. For digests, both are NULL unless there is a setting.
 CREATE PROCEDURE IF NOT EXISTS holdfast_end_silent(wanted LONGBLOB)
 SQL SECURITY INVOKER
-COMMENT 'revision 01'
+COMMENT 'revision 02'
 BEGIN
     DECLARE width INT DEFAULT IF(LEFT(wanted, 4) = 'hs1-', 88, 33);
     DECLARE next_item INT DEFAULT 1;
     DECLARE digest VARBINARY(32);
     DECLARE silence_s, silent_s, first_read, pending, second_read, blocker BIGINT;
     DECLARE address VARCHAR(40) CHARACTER SET utf8mb4;
+    DECLARE ends_transaction_locks BOOLEAN;
+    DECLARE EXIT HANDLER FOR 1142, 1143, 1370 BEGIN
+        ROLLBACK AND NO CHAIN NO RELEASE;
+        SET @holdfast_ended = NULL, @holdfast_obstacle = 'this account lacks SELECT on holdfast_guards, or EXECUTE on holdfast_silence';
+    END;
     DECLARE EXIT HANDLER FOR 1568 CALL holdfast_refuse('LK003', 'call holdfast_end_silent outside a transaction');
 
     IF ((LENGTH(wanted) + 1) MOD width = 0) IS NOT TRUE THEN
@@ -233,8 +246,10 @@ BEGIN
     START TRANSACTION;
     CALL holdfast_silence(silence_s);
     ROLLBACK AND NO CHAIN NO RELEASE;
-    SET @holdfast_ended = NULL, @holdfast_obstacle = IF(silence_s = 0, NULL, IF(width = 88,
-        'it has found no earlier holder that has signed its guard', 'the holder has the name from a store, or from a call that failed or was undone'));
+    SET ends_transaction_locks = silence_s > 0, silence_s = IF(silence_s = 0 AND width = 88, 5, silence_s);
+    SET @holdfast_ended = NULL, @holdfast_obstacle = CASE
+        WHEN width = 88 THEN CONCAT('it has found no earlier holder ', IF(ends_transaction_locks, 'that has signed its guard', 'of a store''s lock'))
+        WHEN ends_transaction_locks THEN 'the holder has the name from a store, or from a call that failed or was undone' END;
     WHILE silence_s > 0 AND next_item < LENGTH(wanted) DO
         -- It reads the committed row twice, because a commit between two reads would look like an open transaction.
         SET digest = SUBSTR(wanted, next_item + IF(width = 88, 4, 0), 32);
@@ -244,9 +259,9 @@ BEGIN
         ROLLBACK AND NO CHAIN NO RELEASE;
         SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED;
         START TRANSACTION;
-        SELECT MAX(uses) INTO pending FROM holdfast_guards WHERE name = digest AND IF(width = 88,
-            LEFT(stamp, 56) < SUBSTR(wanted, next_item, 56) AND uses >> 58 <> first_read >> 58,
-            LENGTH(stamp) = 0 OR SUBSTR(stamp, 72) = _binary'ffffffffffffffff');
+        SELECT MAX(uses) INTO pending FROM holdfast_guards WHERE name = digest
+            AND IF(LENGTH(stamp) = 0 OR SUBSTR(stamp, 72) = _binary'ffffffffffffffff', ends_transaction_locks, width = 88)
+            AND (width = 33 OR LEFT(stamp, 56) < SUBSTR(wanted, next_item, 56) AND uses >> 58 <> first_read >> 58);
         ROLLBACK AND NO CHAIN NO RELEASE;
         SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
         START TRANSACTION;
@@ -281,19 +296,23 @@ END
 -- The guard. It writes the name's row, and so locks it until the transaction ends.
 
 -- A refusal leaves the transaction open. It waits at most wait_ms for another transaction, rounded up to whole seconds.
--- MySQL's shortest wait is one, and MariaDB's none.
+-- MySQL's shortest wait is one. MariaDB's is none, except during pruning, which locks the rows of free names.
 --
 -- It signs the row with its connection, so that take-over can find the holder. The signature is in `uses`: from the
 -- highest bit down, 5 bits count the signatures, 32 are the connection, and 26 count the guards. The server's name is
 -- mixed in, so that a row which is being replicated names no connection here.
 CREATE PROCEDURE IF NOT EXISTS holdfast_join(mine VARCHAR(255) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin, wait_ms BIGINT)
-COMMENT 'revision 01'
+COMMENT 'revision 02'
 BEGIN
     DECLARE digest VARBINARY(128) DEFAULT SUBSTR(mine, 5, 32);
     DECLARE own_wait BIGINT DEFAULT @@innodb_lock_wait_timeout;
     DECLARE signature BIGINT DEFAULT (CONNECTION_ID() ^ CRC32(CONCAT(@@hostname, @@port))) & 4294967295;
     DECLARE seen BIGINT;
-    DECLARE EXIT HANDLER FOR 1205 BEGIN SET innodb_lock_wait_timeout = own_wait; CALL holdfast_refuse_timeout(); END;
+    DECLARE EXIT HANDLER FOR 1205 BEGIN
+        SET innodb_lock_wait_timeout = own_wait;
+        SIGNAL SQLSTATE '45205' SET MYSQL_ERRNO = 1205, MESSAGE_TEXT =
+            'Lock wait timeout exceeded; take-over is on, but needs CALL holdfast_end_silent(...) outside this transaction';
+    END;
     DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN SET innodb_lock_wait_timeout = own_wait; RESIGNAL; END;
 
     IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
@@ -306,7 +325,8 @@ BEGIN
     END IF;
 
     -- This locks the row and leaves it unchanged. FOR UPDATE would lock the gap of a missing row, and so other names.
-    SET innodb_lock_wait_timeout = CAST(LEAST(GREATEST(CEIL(COALESCE(wait_ms, 0) / 1000), 1 /*M! - 1 */), 100000000) AS UNSIGNED);
+    SET innodb_lock_wait_timeout = CAST(IF(wait_ms > 0, LEAST(CEIL(wait_ms / 1000), 100000000),
+                                           1 /*M! - IS_FREE_LOCK(CONCAT('holdfast_prune_', CRC32(DATABASE()))) */) AS UNSIGNED);
     INSERT INTO holdfast_guards VALUES (digest, LEFT(X'00', 0), 0, 0) ON DUPLICATE KEY UPDATE uses = uses;
     SET innodb_lock_wait_timeout = own_wait;
     -- The SELECT reads the transaction's snapshot. The UPDATE reads the newest row.
@@ -349,6 +369,7 @@ END
 -- as on PostgreSQL, unless a stored mark has the key itself.
 CREATE PROCEDURE IF NOT EXISTS holdfast_write_mark(nonce CHAR(32) CHARACTER SET ascii, hex_key LONGBLOB, digest LONGBLOB, span_ms BIGINT,
                                                    wait_ms BIGINT, OUT job VARBINARY(2048), OUT state LONGTEXT CHARACTER SET ascii)
+COMMENT 'revision 02'
 BEGIN
     DECLARE called_at DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
     DECLARE own_wait BIGINT DEFAULT @@innodb_lock_wait_timeout;
@@ -374,7 +395,8 @@ BEGIN
         SET job = CONCAT(_ascii'#holdfast-sha256-', CONVERT(SHA2(job, 256) USING ascii));
     END IF;
 
-    SET innodb_lock_wait_timeout = CAST(LEAST(GREATEST(CEIL(wait_ms / 1000), 1 /*M! - 1 */), 100000000) AS UNSIGNED);
+    SET innodb_lock_wait_timeout = CAST(IF(wait_ms > 0, LEAST(CEIL(wait_ms / 1000), 100000000),
+                                           1 /*M! - IS_FREE_LOCK(CONCAT('holdfast_prune_', CRC32(DATABASE()))) */) AS UNSIGNED);
     INSERT INTO holdfast_done VALUES (job, LEFT(X'00', 0), NULL, 0, called_at) ON DUPLICATE KEY UPDATE keep_ms = keep_ms;
     SET innodb_lock_wait_timeout = own_wait;
     UPDATE holdfast_done
@@ -656,7 +678,7 @@ END
 CREATE PROCEDURE IF NOT EXISTS holdfast_begin(nonce VARBINARY(255), stamps LONGBLOB, hex_key LONGBLOB, digest VARBINARY(255),
                                               span_ms BIGINT, wait_ms BIGINT, raises BOOLEAN)
 SQL SECURITY INVOKER
-COMMENT 'revision 01'
+COMMENT 'revision 02'
 BEGIN
     DECLARE deadline DATETIME(3) DEFAULT UTC_TIMESTAMP(3) + INTERVAL LEAST(wait_ms, 100000000000) * 1000 MICROSECOND;
     DECLARE next_stamp INT DEFAULT 1;
@@ -677,31 +699,39 @@ BEGIN
         BEGIN
             DECLARE mine VARBINARY(88) DEFAULT SUBSTRING_INDEX(SUBSTR(stamps, next_stamp, 88), ',', 1);
             DECLARE ended, message VARCHAR(255) CHARACTER SET utf8mb4;
-            -- The first wait lasts a second. Its error tells whether take-over is on.
-            DECLARE EXIT HANDLER FOR 1205 BEGIN
-                GET DIAGNOSTICS CONDITION 1 message = RETURNED_SQLSTATE;
-                IF message = '45205' OR @@innodb_rollback_on_timeout THEN
-                    -- A transaction cannot see who blocks it. So this rolls back, and fails with LK008 once the guard is free.
-                    LOOP
-                        ROLLBACK AND NO CHAIN NO RELEASE;
+            DECLARE EXIT HANDLER FOR 1205 waiting: BEGIN
+                -- A rollback loses the place in the queue, so by default this first waits for the rest of the silence.
+                -- Without a setting, holdfast_silence reads no row, and so does not fix the snapshot.
+                BEGIN
+                    DECLARE silence_s INT;
+                    DECLARE EXIT HANDLER FOR 1205, 1370 BEGIN END;
+                    CALL holdfast_silence(silence_s);
+                    IF silence_s = 0 AND UTC_TIMESTAMP(3) < deadline AND NOT @@innodb_rollback_on_timeout THEN
+                        CALL holdfast_join(mine, LEAST(TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(3), deadline) DIV 1000, 4000));
+                        LEAVE waiting;
+                    END IF;
+                END;
+                -- A transaction cannot see who blocks it. So this rolls back, and fails with LK008 once the guard is free.
+                LOOP
+                    ROLLBACK AND NO CHAIN NO RELEASE;
+                    BEGIN
+                        DECLARE EXIT HANDLER FOR 1370
+                            SET @holdfast_ended = NULL, @holdfast_obstacle = 'this account lacks EXECUTE on holdfast_end_silent';
                         CALL holdfast_end_silent(stamps);
-                        SET ended = COALESCE(ended, @holdfast_ended);
-                        IF @holdfast_ended IS NULL AND UTC_TIMESTAMP(3) >= deadline THEN
-                            SET message = LEFT(CONCAT_WS('; ', 'Lock wait timeout', COALESCE(ended, CONCAT('take-over is on, but ', @holdfast_obstacle))), 128);
-                            START TRANSACTION READ ONLY;
-                            SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1205, MESSAGE_TEXT = message;
-                        END IF;
-                        BEGIN
-                            DECLARE EXIT HANDLER FOR 1205 BEGIN END;
-                            START TRANSACTION READ WRITE;
-                            CALL holdfast_join(mine, 1000);
-                            CALL holdfast_refuse('LK008', LEFT(COALESCE(ended, 'this transaction has waited for another; begin it again'), 112));
-                        END;
-                    END LOOP;
-                ELSEIF UTC_TIMESTAMP(3) >= deadline THEN
-                    RESIGNAL;
-                END IF;
-                CALL holdfast_join(mine, TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(3), deadline) DIV 1000);
+                    END;
+                    SET ended = COALESCE(ended, @holdfast_ended);
+                    IF @holdfast_ended IS NULL AND UTC_TIMESTAMP(3) >= deadline THEN
+                        SET message = LEFT(CONCAT_WS('; ', 'Lock wait timeout', COALESCE(ended, CONCAT('take-over is on, but ', @holdfast_obstacle))), 128);
+                        START TRANSACTION READ ONLY;
+                        SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1205, MESSAGE_TEXT = message;
+                    END IF;
+                    BEGIN
+                        DECLARE EXIT HANDLER FOR 1205 BEGIN END;
+                        START TRANSACTION READ WRITE;
+                        CALL holdfast_join(mine, 1000);
+                        CALL holdfast_refuse('LK008', LEFT(COALESCE(ended, 'this transaction has waited for another; begin it again'), 112));
+                    END;
+                END LOOP;
             END;
             CALL holdfast_join(mine, LEAST(wait_ms, 1000));
         END;
@@ -792,6 +822,7 @@ END
 ----
 -- Locks the rows, and signs them as holdfast_join does. It makes their stamps stale, except for those of this transaction.
 CREATE PROCEDURE IF NOT EXISTS holdfast_begin_work(tag VARBINARY(255), digests LONGBLOB, stamps LONGBLOB, wait_ms BIGINT, permits INT)
+COMMENT 'revision 02'
 BEGIN
     DECLARE deadline DATETIME(3) DEFAULT UTC_TIMESTAMP(3) + INTERVAL LEAST(wait_ms, 100000000000) * 1000 MICROSECOND;
     DECLARE next_digest INT DEFAULT 1;
@@ -807,7 +838,7 @@ BEGIN
             END;
         END IF;
         IF failure = 1020 THEN -- MariaDB may notice an old snapshot by itself
-            CALL holdfast_refuse('LK008', 'the snapshot of this transaction has missed a holder of the lock; use READ COMMITTED, or retry');
+            CALL holdfast_refuse('LK008', 'the snapshot of this transaction has missed a holder of the lock; retry with the lock before any read');
         ELSEIF failure = 1205 AND @@innodb_rollback_on_timeout THEN
             CALL holdfast_refuse('LK008', 'the server has rolled this transaction back while it waited for another; retry it');
         ELSEIF failure = 1205 THEN
@@ -836,7 +867,8 @@ BEGIN
             DECLARE CONTINUE HANDLER FOR 1105, 1235 BEGIN END; -- Galera may refuse named locks
             SET digest = SUBSTR(digests, next_digest, 32), next_digest = next_digest + 33,
                 @holdfast_turnstile = CONCAT('holdfast_', CRC32(DATABASE()), '_', HEX(UNHEX(digest))),
-                innodb_lock_wait_timeout = CAST(LEAST(GREATEST(CEIL(wait_ms / 1000), 1 /*M! - 1 */), 100000000) AS UNSIGNED);
+                innodb_lock_wait_timeout = CAST(IF(wait_ms > 0, LEAST(CEIL(wait_ms / 1000), 100000000),
+                                                   1 /*M! - IS_FREE_LOCK(CONCAT('holdfast_prune_', CRC32(DATABASE()))) */) AS UNSIGNED);
             SET has_turn = GET_LOCK(@holdfast_turnstile, 0);
             IF NOT has_turn AND (LOCATE(digest, stamps) > 0) IS NOT TRUE THEN -- a holder that re-enters need not pause
                 waiting: BEGIN
@@ -846,7 +878,8 @@ BEGIN
                     REPEAT
                         -- The pause lets an INSERT finish, because FOR UPDATE would lock the gap of a missing row.
                         SET wait_ms = SLEEP(0.005) + TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(3), deadline) DIV 1000,
-                            innodb_lock_wait_timeout = CAST(LEAST(GREATEST(CEIL(wait_ms / 1000), 1 /*M! - 1 */), 100000000) AS UNSIGNED);
+                            innodb_lock_wait_timeout = CAST(IF(wait_ms > 0, LEAST(CEIL(wait_ms / 1000), 100000000),
+                                                               1 /*M! - IS_FREE_LOCK(CONCAT('holdfast_prune_', CRC32(DATABASE()))) */) AS UNSIGNED);
                         IF GET_LOCK(@holdfast_turnstile, 0) THEN
                             LEAVE waiting;
                         END IF;
@@ -977,63 +1010,119 @@ BEGIN
     SET @holdfast_bypass_until = UNIX_TIMESTAMP() + seconds + SIGN(seconds); -- the clock counts whole seconds
 END
 ----
--- Finds old rows without locks, and deletes them by key. It passes over rows that are in use, because during a wait it
+-- Pruning. A named lock lets only one batch run at a time. It also tells MariaDB's guards that a row may be locked although
+-- its name is free.
+
+-- Looks at the next 2,000 rows after `place`, deletes the old ones for at most 10 ms, and moves `place` on. At the table's
+-- end, `place` becomes empty. The caller has the named lock, and no transaction.
+--
+-- It finds old rows without locks, and deletes them by key. It passes over rows that are in use, because during a wait it
 -- would keep the other rows and gaps of its batch locked. A DELETE cannot do that by itself.
-CREATE PROCEDURE IF NOT EXISTS holdfast_prune()
-COMMENT 'revision 01'
+CREATE PROCEDURE IF NOT EXISTS holdfast_prune_batch(of_marks BOOLEAN, INOUT place VARBINARY(2048))
 BEGIN
     DECLARE unused_since BIGINT DEFAULT UNIX_TIMESTAMP() - 8 * 86400;
-    DECLARE own_wait BIGINT DEFAULT @@innodb_lock_wait_timeout;
     DECLARE batch_ends DATETIME(3);
-    DECLARE is_mark BOOLEAN;
-    DECLARE old_name VARBINARY(2048) DEFAULT '-';
+    DECLARE last_name VARBINARY(2048);
     DECLARE old_rows CURSOR FOR
-        SELECT FALSE, name FROM holdfast_guards WHERE used_s < unused_since
-        UNION ALL SELECT TRUE, name FROM holdfast_done WHERE expires_at < UTC_TIMESTAMP(3);
-    DECLARE EXIT HANDLER FOR NOT FOUND BEGIN
-        SET innodb_lock_wait_timeout = own_wait;
-        DEALLOCATE PREPARE holdfast_try_guard;
-        DEALLOCATE PREPARE holdfast_try_mark;
-        COMMIT AND NO CHAIN NO RELEASE;
-    END;
-    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN SET innodb_lock_wait_timeout = own_wait; ROLLBACK AND NO CHAIN NO RELEASE; RESIGNAL; END;
+        SELECT name FROM holdfast_guards WHERE NOT of_marks AND name > place AND name <= COALESCE(last_name, X'ff') AND used_s < unused_since
+        UNION ALL
+        SELECT name FROM holdfast_done WHERE of_marks AND name > place AND (name <= last_name OR last_name IS NULL) AND expires_at < UTC_TIMESTAMP(3)
+        ORDER BY name;
 
-    -- This fails inside a transaction, whose work the batches would otherwise commit.
-    BEGIN
-        DECLARE EXIT HANDLER FOR 1568 CALL holdfast_refuse('LK003', 'call holdfast_prune outside a transaction');
-        SET TRANSACTION ISOLATION LEVEL REPEATABLE READ;
-    END;
+    SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; -- a binary log of statements allows no lower level
     START TRANSACTION;
-    -- Debezium cannot parse SKIP LOCKED, so it is in a text. On MariaDB, it fails the transaction if the timeout is 0.
-    SET @holdfast_old_name = old_name, innodb_lock_wait_timeout = 1;
-    PREPARE holdfast_try_guard FROM
-        'SELECT COUNT(*) INTO @holdfast_is_free FROM holdfast_guards WHERE name = @holdfast_old_name FOR UPDATE SKIP LOCKED';
-    PREPARE holdfast_try_mark FROM
-        'SELECT COUNT(*) INTO @holdfast_is_free FROM holdfast_done WHERE name = @holdfast_old_name FOR UPDATE SKIP LOCKED';
-    OPEN old_rows;
-    LOOP
-        COMMIT AND NO CHAIN NO RELEASE;
-        SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; -- a binary log of statements allows no lower level
-        START TRANSACTION;
-        SET batch_ends = UTC_TIMESTAMP(3) + INTERVAL 20000 MICROSECOND;
-        BEGIN
-            DECLARE EXIT HANDLER FOR 1020 BEGIN END; -- MariaDB may undo the batch if a row has just been used
-            REPEAT
-                FETCH old_rows INTO is_mark, old_name;
-                SET @holdfast_old_name = old_name;
-                IF is_mark THEN
-                    EXECUTE holdfast_try_mark;
-                ELSE
-                    EXECUTE holdfast_try_guard;
-                END IF;
-                IF @holdfast_is_free AND is_mark THEN
-                    DELETE FROM holdfast_done WHERE name = old_name AND expires_at < UTC_TIMESTAMP(3);
-                ELSEIF @holdfast_is_free THEN
-                    DELETE FROM holdfast_guards WHERE name = old_name AND used_s < unused_since;
-                END IF;
-            UNTIL UTC_TIMESTAMP(3) >= batch_ends END REPEAT;
+    IF of_marks THEN
+        SELECT MAX(name) INTO last_name FROM (SELECT name FROM holdfast_done WHERE name > place ORDER BY name LIMIT 1999, 1) last_row;
+    ELSE
+        SELECT MAX(name) INTO last_name FROM (SELECT name FROM holdfast_guards WHERE name > place ORDER BY name LIMIT 1999, 1) last_row;
+    END IF;
+    -- Debezium cannot parse SKIP LOCKED, so it is in a text.
+    SET @holdfast_try = CONCAT('SELECT COUNT(*) INTO @holdfast_is_free FROM holdfast_', IF(of_marks, 'done', 'guards'),
+                               ' WHERE name = @holdfast_old_name FOR UPDATE SKIP LOCKED'), @holdfast_old_name = place;
+    PREPARE holdfast_try FROM @holdfast_try;
+    BEGIN
+        DECLARE EXIT HANDLER FOR NOT FOUND SET place = COALESCE(last_name, LEFT(X'00', 0));
+        DECLARE EXIT HANDLER FOR 1020 BEGIN END; -- MariaDB may undo the batch if a row has just been used
+        OPEN old_rows;
+        SET batch_ends = UTC_TIMESTAMP(3) + INTERVAL 10000 MICROSECOND;
+        REPEAT
+            FETCH old_rows INTO place;
+            SET @holdfast_old_name = place;
+            EXECUTE holdfast_try;
+            IF @holdfast_is_free AND of_marks THEN
+                DELETE FROM holdfast_done WHERE name = place AND expires_at < UTC_TIMESTAMP(3);
+            ELSEIF @holdfast_is_free THEN
+                DELETE FROM holdfast_guards WHERE name = place AND used_s < unused_since;
+            END IF;
+        UNTIL UTC_TIMESTAMP(3) >= batch_ends END REPEAT;
+    END;
+    DEALLOCATE PREPARE holdfast_try;
+    COMMIT AND NO CHAIN NO RELEASE;
+END
+----
+-- Prunes both tables whole, or else one batch of each. That batch follows the last one, whose places are in a row of
+-- holdfast_done. Small tables need no such row.
+CREATE PROCEDURE IF NOT EXISTS holdfast_prune_tables(is_whole BOOLEAN)
+pruning: BEGIN
+    DECLARE turn VARCHAR(64) CHARACTER SET utf8mb4 DEFAULT CONCAT('holdfast_prune_', CRC32(DATABASE()));
+    DECLARE own_wait BIGINT DEFAULT @@innodb_lock_wait_timeout;
+    DECLARE own_table_wait BIGINT DEFAULT @@lock_wait_timeout;
+    DECLARE in_guards, in_marks VARBINARY(2048) DEFAULT LEFT(X'00', 0);
+    DECLARE has_places, has_turn BOOLEAN;
+    DECLARE CONTINUE HANDLER FOR 1105, 1235 BEGIN END; -- Galera may refuse named locks
+    DECLARE EXIT HANDLER FOR 1568 CALL holdfast_refuse('LK003', 'prune outside a transaction');
+
+    SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; -- it fails inside a transaction, whose work the batches would commit
+    ROLLBACK AND NO CHAIN NO RELEASE;
+    SET has_turn = GET_LOCK(turn, is_whole);
+    IF NOT has_turn AND NOT is_whole THEN
+        LEAVE pruning;
+    END IF;
+    BEGIN
+        DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN
+            SET innodb_lock_wait_timeout = own_wait, lock_wait_timeout = own_table_wait;
+            ROLLBACK AND NO CHAIN NO RELEASE;
+            WHILE has_turn DO SET has_turn = RELEASE_LOCK(turn); END WHILE;
+            RESIGNAL;
         END;
-    END LOOP;
+        SET innodb_lock_wait_timeout = 1; -- with 0, SKIP LOCKED fails the transaction on MariaDB
+        IF is_whole THEN
+            REPEAT CALL holdfast_prune_batch(FALSE, in_guards); UNTIL LENGTH(in_guards) = 0 END REPEAT;
+            REPEAT CALL holdfast_prune_batch(TRUE, in_marks); UNTIL LENGTH(in_marks) = 0 END REPEAT;
+        ELSE
+            SET lock_wait_timeout = 1 /*M! - 1 */;
+            SET TRANSACTION ISOLATION LEVEL REPEATABLE READ;
+            START TRANSACTION;
+            SELECT COUNT(*), COALESCE(MAX(request), in_guards), COALESCE(MAX(result), in_marks) INTO has_places, in_guards, in_marks
+            FROM holdfast_done WHERE name = _binary'#holdfast-sweep';
+            ROLLBACK AND NO CHAIN NO RELEASE;
+            CALL holdfast_prune_batch(FALSE, in_guards);
+            CALL holdfast_prune_batch(TRUE, in_marks);
+            SET TRANSACTION ISOLATION LEVEL REPEATABLE READ;
+            START TRANSACTION;
+            IF LENGTH(in_guards) + LENGTH(in_marks) > 0 THEN
+                INSERT INTO holdfast_done VALUES (_binary'#holdfast-sweep', in_guards, in_marks, 0, '9999-01-01')
+                ON DUPLICATE KEY UPDATE request = in_guards, result = in_marks;
+            ELSEIF has_places THEN
+                DELETE FROM holdfast_done WHERE name = _binary'#holdfast-sweep';
+            END IF;
+            COMMIT AND NO CHAIN NO RELEASE;
+        END IF;
+    END;
+    SET innodb_lock_wait_timeout = own_wait, lock_wait_timeout = own_table_wait;
+    WHILE has_turn DO SET has_turn = RELEASE_LOCK(turn); END WHILE; -- an interrupted call may have left it too
+END
+----
+-- Clients call this now and then, outside a transaction.
+CREATE PROCEDURE IF NOT EXISTS holdfast_sweep()
+BEGIN
+    CALL holdfast_prune_tables(FALSE);
+END
+----
+CREATE PROCEDURE IF NOT EXISTS holdfast_prune()
+COMMENT 'revision 02'
+BEGIN
+    CALL holdfast_prune_tables(TRUE);
 END
 ----
 CALL holdfast_check_schema((
@@ -1041,7 +1130,9 @@ SELECT COALESCE(REGEXP_REPLACE(CAST(JSON_ARRAYAGG(IF(is_outdated, CONCAT('(', na
                                '[^<>(),a-z0-9_]', LEFT('-', 0)), '-')
 FROM (SELECT CONVERT(routine_name USING ascii) AS name,
              CONCAT(routine_comment, '.') < 'revision 01' AND SUBSTR(routine_name, 10) IN (
-                 'abort', 'take_over', 'end_silent', 'join', 'guard', 'close', 'undo', 'open', 'confirm', 'end', 'begin', 'lock', 'prune') AS is_outdated
+                 'abort', 'guard', 'close', 'undo', 'open', 'confirm', 'end', 'lock')
+             OR CONCAT(routine_comment, '.') < 'revision 02' AND SUBSTR(routine_name, 10) IN (
+                 'check_schema', 'take_over', 'end_silent', 'join', 'write_mark', 'begin', 'begin_work', 'prune') AS is_outdated
       FROM information_schema.routines
       WHERE routine_schema = DATABASE() AND routine_type = 'PROCEDURE' AND LEFT(routine_name, 9) = 'holdfast_'
       UNION ALL

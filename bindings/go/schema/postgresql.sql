@@ -2,7 +2,7 @@
 -- Holdfast's guards for PostgreSQL: see holdfast-guards(7). This is one statement, so it is applied whole or not at all.
 DO $schema$
 DECLARE
-    revision CONSTANT int := 9; -- rises with each change of this schema
+    revision CONSTANT int := 10; -- rises with each change of this schema
     here     CONSTANT oid := (SELECT oid FROM pg_namespace WHERE nspname = current_schema());
     go_on    CONSTANT text := format('start afresh: CREATE TABLE %s.holdfast_afresh (id int)', here::regnamespace);
     receipt        text[];
@@ -99,7 +99,7 @@ CREATE OR REPLACE FUNCTION holdfast_limit_wait(wait_ms bigint) RETURNS text LANG
         (900 * date_part('epoch', current_setting('statement_timeout')::interval))::bigint - holdfast_ms_since(statement_timestamp()) END), 1)::text, true)
 $$;
 
--- The triggers that refuse autocommit, and a commit in the middle of the work.
+-- The triggers that refuse autocommit and a commit in the middle of the work, and that prune.
 
 -- The time of the client's message, if that is a single statement which calls Holdfast directly. A commit within
 -- the same message is autocommit. A script or a function of the user's may rightly guard, work and commit in one message.
@@ -135,6 +135,23 @@ BEGIN
             ON CONFLICT (name) DO UPDATE SET used_at = excluded.used_at;
         END IF;
     END IF;
+    -- One row in 256 prunes. The pruned rows stay locked until the transaction ends, so this must be its very last step:
+    -- the UPDATE fires this trigger once more, after all other deferred checks, which may wait. At SERIALIZABLE, the reads
+    -- would make other transactions fail.
+    IF hashtextextended(NEW.name, txid_current()) & 255 = 0 THEN
+        IF current_query() COLLATE "C" ~* E'(^|;|\\*/)\\s*commit\\M[^;]*[;\\s]*$|^\\s*end[;\\s]*$' AND current_query() !~* E'set\\s+constraints'
+           AND current_setting('transaction_isolation') <> 'serializable' AND current_schema() IS NOT NULL THEN
+            BEGIN
+                IF NEW.alone_at = '-infinity' THEN
+                    PERFORM holdfast_sweep(TG_TABLE_SCHEMA);
+                ELSE
+                    EXECUTE format('UPDATE %s SET alone_at = $1 WHERE name = $2', TG_RELID::regclass) USING timestamptz '-infinity', NEW.name;
+                END IF;
+            EXCEPTION WHEN OTHERS THEN
+                RAISE DEBUG 'holdfast: this commit does not prune: %', SQLERRM;
+            END;
+        END IF;
+    END IF;
     RETURN NULL;
 END $$;
 
@@ -148,19 +165,20 @@ IF NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = to_regclass('holdfast_done
 END IF;
 
 -- Take-over. Its setting is this function, which the planner turns into a constant. So a guard reads no table for it,
--- and a change waits for no transaction.
+-- and a change waits for no transaction. 0 is the default: 5 seconds for the holder of a store's lock, whose loss a higher
+-- fence proves, and no take-over from the holder of a transaction lock, which may be healthy.
 IF to_regproc(format('%s.holdfast_silence', here::regnamespace)) IS NULL THEN
     CREATE OR REPLACE FUNCTION holdfast_silence() RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT 0';
 END IF;
 
--- Lets a later holder end a transaction that has been silent for this many seconds. 0 turns that off.
+-- Lets a waiter end any holder that has been silent for this many seconds, also that of a transaction lock.
 CREATE OR REPLACE FUNCTION holdfast_take_over(seconds numeric) RETURNS int LANGUAGE plpgsql AS $$
 DECLARE
     guard pg_proc;
 BEGIN
     SELECT * INTO guard FROM pg_proc WHERE oid = 'holdfast_guard(text)'::regprocedure;
     IF (seconds BETWEEN 0 AND 86400 AND seconds = round(seconds)) IS NOT TRUE THEN
-        PERFORM holdfast_refuse('LK003', 'pass the silence in whole seconds, from 1 to 86400, or 0 to turn take-over off');
+        PERFORM holdfast_refuse('LK003', 'pass the silence in whole seconds, from 1 to 86400, or 0 for the default');
     ELSIF seconds > 0 AND strpos(guard.prosrc, 'holdfast_announce') = 0 THEN
         PERFORM holdfast_refuse('LK003', 'an older Holdfast has put its own routines back; install the schema of the guards again');
     ELSIF seconds <> holdfast_silence() THEN
@@ -178,7 +196,7 @@ CREATE OR REPLACE FUNCTION holdfast_fence_base(name_key bigint, part int) RETURN
 $$;
 
 -- The process that has announced this name with a lower fence, or NULL. Any other lock that happens to lie in the same
--- range can only make that fence seem higher. A transaction lock has the fence 0, which is lower for every waiter.
+-- range can only make that fence seem higher. A transaction lock has the fence 0, which counts only with a setting.
 CREATE OR REPLACE FUNCTION holdfast_earlier_holder(name_key bigint, mine text) RETURNS int LANGUAGE sql AS $$
     SELECT pid
     FROM pg_locks, LATERAL (SELECT classid::bigint << 32 | objid::bigint AS key) keys,
@@ -188,7 +206,8 @@ CREATE OR REPLACE FUNCTION holdfast_earlier_holder(name_key bigint, mine text) R
     GROUP BY pid
     HAVING bool_or(key = name_key)
        AND max(key - high) FILTER (WHERE key BETWEEN high AND high + 9999999999) * 1e10
-           + max(key - low) FILTER (WHERE key BETWEEN low AND low + 9999999999) < greatest(substr(mine, 38, 19)::numeric, 1)
+           + max(key - low) FILTER (WHERE key BETWEEN low AND low + 9999999999)
+           BETWEEN (holdfast_silence() = 0)::int AND greatest(substr(mine, 38, 19)::numeric - 1, 0)
 $$;
 
 -- Ends the process if it has waited this long for its client. Otherwise it says why not, and when to look again. The
@@ -246,6 +265,7 @@ DECLARE
     deadline timestamptz := clock_timestamp() + nullif(current_setting('lock_timeout')::interval, '0');
     -- The server would not notice a deadlock in a shorter wait.
     pause    interval := current_setting('deadlock_timeout')::interval + interval '200 ms';
+    silence  int := coalesce(nullif(holdfast_silence(), 0), 5);
     blocker  int;
     ended    int;
     obstacle text;
@@ -260,15 +280,15 @@ BEGIN
             PERFORM pg_advisory_xact_lock(name_key);
             RETURN;
         END IF;
-        pause := greatest(pause, holdfast_silence() * interval '1 s' / 3);
+        pause := greatest(pause, silence * interval '1 s' / 3);
     END IF;
     LOOP
         blocker := holdfast_earlier_holder(name_key, mine);
         due := NULL;
-        IF blocker IS NULL OR holdfast_silence() = 0 THEN
+        IF blocker IS NULL THEN
             obstacle := NULL;
         ELSIF blocker IS DISTINCT FROM ended THEN
-            SELECT * INTO worked, obstacle, due FROM holdfast_end_if_silent(blocker, holdfast_silence(), worked);
+            SELECT * INTO worked, obstacle, due FROM holdfast_end_if_silent(blocker, silence, worked);
             IF obstacle IS NULL THEN
                 ended := blocker;
                 obstacle := 'is still ending';
@@ -279,7 +299,8 @@ BEGIN
             RETURN;
         ELSIF clock_timestamp() >= deadline THEN
             RAISE lock_not_available USING MESSAGE = 'lock timeout; take-over is on, but ' ||
-                coalesce('process ' || blocker || ' ' || obstacle, 'it has found no earlier holder');
+                coalesce('process ' || blocker || ' ' || obstacle, 'it has found no earlier holder' ||
+                         CASE holdfast_silence() WHEN 0 THEN ' of a store''s lock' ELSE '' END);
         END IF;
     END LOOP;
 END $$;
@@ -296,20 +317,28 @@ CREATE OR REPLACE FUNCTION holdfast_announce(mine text) RETURNS boolean LANGUAGE
 DECLARE
     -- The table's id keeps tenants apart.
     name_key  bigint := hashtextextended(substr(mine, 5, 32) COLLATE "C", 'holdfast_guards'::regclass::oid::bigint);
-    announced int := coalesce(nullif(current_setting('holdfast.announced', true), '')::int, 0);
+    announced int;
+    doubles   boolean;
 BEGIN
-    IF current_setting('holdfast.announced', true) = '0' AND substr(mine, 38, 19)::numeric > 0 THEN -- holdfast_keep_alive came first
-        PERFORM set_config(name, NULL, true) FROM unnest('{tcp_keepalives_idle,tcp_keepalives_interval,tcp_keepalives_count}'::text[]) name;
-    ELSIF announced >= 16 AND announced & (announced - 1) = 0 OR announced < 0 THEN
-        IF announced < 0 OR NOT holdfast_has_room() THEN
-            PERFORM set_config('holdfast.announced', '-1', true), holdfast_pass_unannounced(name_key, mine);
-            RETURN false;
+    -- The server prepares each expression once in a transaction, so the first free name needs few of them.
+    IF (CASE WHEN current_setting('holdfast.announced', true) <> '' THEN true ELSE NOT pg_try_advisory_xact_lock(name_key) END) THEN
+        announced := nullif(current_setting('holdfast.announced', true), '')::int;
+        doubles := announced >= 16 AND announced & (announced - 1) = 0;
+        IF announced = 0 AND substr(mine, 38, 19)::numeric > 0 THEN -- a key came first, and has turned the keepalive on
+            PERFORM set_config(name, NULL, true) FROM unnest('{tcp_keepalives_idle,tcp_keepalives_interval,tcp_keepalives_count}'::text[]) name;
         END IF;
+        BEGIN
+            IF (CASE WHEN doubles THEN NOT holdfast_has_room() ELSE announced < 0 END) THEN
+                PERFORM set_config('holdfast.announced', '-1', true), holdfast_pass_unannounced(name_key, mine);
+                RETURN false;
+            ELSIF NOT pg_try_advisory_xact_lock(name_key) THEN
+                PERFORM holdfast_await_name(name_key, mine);
+            END IF;
+        EXCEPTION WHEN insufficient_privilege THEN -- as for pg_locks; the caller then waits for the row
+            RETURN false;
+        END;
     END IF;
-    IF NOT pg_try_advisory_xact_lock(name_key) THEN
-        PERFORM holdfast_await_name(name_key, mine);
-    END IF;
-    RETURN set_config('holdfast.announced', (announced + 1)::text, true) <> ''
+    RETURN set_config('holdfast.announced', (coalesce(announced, 0) + 1)::text, true) <> ''
         AND pg_try_advisory_xact_lock_shared(holdfast_fence_base(name_key, 0) + substr(mine, 38, 9)::bigint)
         AND pg_try_advisory_xact_lock_shared(holdfast_fence_base(name_key, 1) + substr(mine, 47, 10)::bigint);
 END $$;
@@ -325,16 +354,18 @@ EXCEPTION WHEN raise_exception THEN
     RETURN;
 END $$;
 
--- A key without a lock has no later holder. So for this transaction, TCP must notice a machine that no longer answers.
--- The probes take the last two thirds of the silence. tcp_user_timeout would also end a client that reads a result slowly.
--- In the language sql, this function would be inlined, and its callers' plans would keep an earlier silence.
+-- Nothing proves that the holder of a transaction lock, or of a key without a lock, is gone. So for this transaction, TCP
+-- must notice a machine that no longer answers, unless the session does that sooner. The probes take the last two thirds of
+-- the time. tcp_user_timeout would also end a client that reads a result slowly.
 CREATE OR REPLACE FUNCTION holdfast_keep_alive() RETURNS text LANGUAGE plpgsql AS $$
+DECLARE
+    seconds int := coalesce(nullif(holdfast_silence(), 0), 30);
 BEGIN
-    RETURN CASE WHEN holdfast_silence() > 0 AND coalesce(current_setting('holdfast.announced', true), '') = '' THEN
-        set_config('holdfast.announced', '0', true)
-        || set_config('tcp_keepalives_idle', ((holdfast_silence() + 2) / 3)::text, true)
-        || set_config('tcp_keepalives_interval', ((holdfast_silence() + 14) / 15)::text, true)
-        || set_config('tcp_keepalives_count', ceil(holdfast_silence() / 1.5 / ((holdfast_silence() + 14) / 15))::text, true) END;
+    RETURN CASE WHEN current_setting('tcp_keepalives_idle')::bigint
+                     + current_setting('tcp_keepalives_interval')::bigint * current_setting('tcp_keepalives_count')::int > seconds THEN
+        set_config('tcp_keepalives_idle', ((seconds + 2) / 3)::text, true)
+        || set_config('tcp_keepalives_interval', ((seconds + 14) / 15)::text, true)
+        || set_config('tcp_keepalives_count', ceil(seconds / 1.5 / ((seconds + 14) / 15))::text, true) END;
 END $$;
 
 -- An account that was granted the older routines one by one must not need these. They run with their caller's rights.
@@ -364,7 +395,7 @@ BEGIN
         AND mine COLLATE "C" ~ '^hs1-[0-9a-f]+-0*[1-9][0-9]*-[0-9]+-[0-9a-f]+$') IS NOT TRUE THEN
         PERFORM holdfast_refuse('LK003', 'not a stamp: pass the text of hf_stamp(), lock.stamp or HOLDFAST_STAMP');
     END IF;
-    is_announced := holdfast_silence() > 0 AND holdfast_announce(mine);
+    is_announced := holdfast_announce(mine);
 
     -- The usual case: the grant is recent, and its predecessor had finished when this transaction began.
     IF holdfast_is_recent(mine) THEN
@@ -401,7 +432,10 @@ DECLARE
 BEGIN
     IF mine COLLATE "C" LIKE 'hs1-________________________________-___________________-_____________-________________'
        AND mine COLLATE "C" ~ '^hs1-[0-9a-f]+-0*[1-9][0-9]*-[0-9]+-[0-9a-f]+$' THEN
-        is_announced := holdfast_silence() > 0 AND holdfast_announce(mine);
+        is_announced := holdfast_announce(mine);
+        IF is_announced AND wait_ms < 1000 THEN -- the name is free, but its row may be being pruned
+            wait := holdfast_limit_wait(1000);
+        END IF;
         INSERT INTO holdfast_guards AS g
         SELECT substr(mine, 5, 32), mine, clock_timestamp(), holdfast_alone_at() WHERE holdfast_is_recent(mine)
         ON CONFLICT (name) DO UPDATE SET stamp = mine, used_at = excluded.used_at, alone_at = excluded.alone_at
@@ -436,8 +470,18 @@ LANGUAGE plpgsql SET lock_timeout = 0 SET enable_seqscan = off AS $$
 DECLARE
     wait text := holdfast_limit_wait(wait_ms);
     span interval := keep_ms * interval '1 ms';
-    tcp  text := holdfast_keep_alive();
+    tcp  text;
 BEGIN
+    IF coalesce(current_setting('holdfast.announced', true), '') = '' THEN -- the transaction has no lock
+        tcp := set_config('holdfast.announced', '0', true) || holdfast_keep_alive();
+    END IF;
+    -- The key may be free while its row is being pruned. At SERIALIZABLE, a read would make other keys conflict.
+    IF wait_ms < 1000 THEN
+        IF (CASE WHEN current_setting('transaction_isolation') = 'serializable' THEN true
+                 ELSE EXISTS (SELECT FROM holdfast_done WHERE name = job AND expires_at < clock_timestamp()) END) THEN
+            wait := holdfast_limit_wait(1000);
+        END IF;
+    END IF;
     INSERT INTO holdfast_done AS d
     VALUES (job, '#holdfast-open-' || nonce || digest, '', span, clock_timestamp() + span, holdfast_alone_at())
     ON CONFLICT (name) DO UPDATE
@@ -462,8 +506,10 @@ CREATE OR REPLACE FUNCTION holdfast_open(nonce text, stamps text, hex_key text, 
 RETURNS text LANGUAGE plpgsql AS $$
 DECLARE
     began timestamptz := clock_timestamp();
+    mine  text[] := string_to_array(nullif(stamps, '-'), ',');
     stamp text;
     state text := 'run';
+    done  text; -- an assignment is cheaper than PERFORM
 BEGIN
     IF (length(nonce) = 32 AND nonce ~ '^[0-9a-f]+$' AND stamps <> '' AND (stamps <> '-' OR hex_key <> '-')
         AND hex_key ~ '^(-|[0-9a-f]+)$' AND (hex_key = '-' OR length(hex_key) % 2 = 0) AND length(hex_key) <= 4096
@@ -471,15 +517,18 @@ BEGIN
         PERFORM holdfast_refuse('LK003', 'pass a nonce, stamps or a key of 1 to 2048 bytes, a request, keep_ms from 1 to 10^14, and wait_ms');
     END IF;
     SET CONSTRAINTS holdfast_at_commit DEFERRED;
-    FOR stamp IN SELECT s FROM unnest(string_to_array(nullif(stamps, '-'), ',')) s ORDER BY s COLLATE "C" LOOP
-        PERFORM holdfast_join(stamp, wait_ms - holdfast_ms_since(began));
+    IF cardinality(mine) > 1 THEN
+        mine := ARRAY(SELECT s FROM unnest(mine) s ORDER BY s COLLATE "C");
+    END IF;
+    FOREACH stamp IN ARRAY coalesce(mine, '{}') LOOP
+        done := holdfast_join(stamp, wait_ms - holdfast_ms_since(began));
     END LOOP;
     IF hex_key <> '-' THEN
         state := holdfast_open_mark(nonce, holdfast_mark_name(hex_key), replace(digest, '-', ''), keep_ms,
                                     wait_ms - holdfast_ms_since(began));
     END IF;
     IF state = 'run' THEN
-        PERFORM set_config('holdfast.scopes', concat(nonce, hex_key, ';', current_setting('holdfast.scopes', true)), true);
+        done := set_config('holdfast.scopes', concat(nonce, hex_key, ';', current_setting('holdfast.scopes', true)), true);
     END IF;
     RETURN 'hf1:' || nonce || ':' || state;
 END $$;
@@ -517,7 +566,7 @@ BEGIN
     IF hex_key <> '-' THEN
         PERFORM holdfast_close_mark(nonce, holdfast_mark_name(hex_key), hex_result);
     END IF;
-    PERFORM set_config('holdfast.scopes', substr(scopes, length(scope) + 1), true);
+    scopes := set_config('holdfast.scopes', substr(scopes, length(scope) + 1), true);
     RETURN 'hf1:' || nonce || ':closed';
 END $$;
 
@@ -533,12 +582,13 @@ BEGIN
     RETURN (SELECT holdfast_is_own(xmin, used_at) FROM holdfast_guards WHERE name = digest) IS TRUE;
 END $$;
 
--- Locks the rows in the order of a guarded transaction. It announces them also without take-over, because the server
--- grants an advisory lock in the order of arrival. A wait for the row alone would begin anew after each holder.
+-- Locks the rows in the order of a guarded transaction. The server grants the advisory lock of an announcement in the
+-- order of arrival. A wait for the row alone would begin anew after each holder.
 CREATE OR REPLACE FUNCTION holdfast_lock_rows(digests text[], wait_ms bigint) RETURNS void LANGUAGE plpgsql SET lock_timeout = 0 AS $$
 DECLARE
     began        timestamptz := clock_timestamp();
     alone        timestamptz := holdfast_alone_at();
+    tcp          text := holdfast_keep_alive();
     digest       text;
     wait         text;
     is_announced boolean;
@@ -547,7 +597,8 @@ BEGIN
     FOR digest IN SELECT DISTINCT d COLLATE "C" FROM unnest(digests) d ORDER BY 1 LOOP
         wait := holdfast_limit_wait(wait_ms - holdfast_ms_since(began));
         is_announced := holdfast_announce('hs1-' || digest || '-0000000000000000000');
-        wait := holdfast_limit_wait(greatest(wait_ms - holdfast_ms_since(began), 100)); -- even a free name may wait for the table to grow
+        -- Even a free name may wait for the table to grow, or while its row is being pruned.
+        wait := holdfast_limit_wait(greatest(wait_ms - holdfast_ms_since(began), 1000));
         -- The highest id with the same fence and time refuses the last holder from a store, and admits all later ones.
         INSERT INTO holdfast_guards AS g VALUES (digest, '', clock_timestamp(), alone)
         ON CONFLICT (name) DO UPDATE
@@ -574,7 +625,7 @@ BEGIN
         BEGIN
             PERFORM holdfast_lock_rows(digests, wait_ms);
         EXCEPTION WHEN serialization_failure THEN
-            PERFORM holdfast_refuse('LK008', 'the snapshot of this transaction has missed a holder of the lock; use READ COMMITTED, or retry');
+            PERFORM holdfast_refuse('LK008', 'the snapshot of this transaction has missed a holder of the lock; retry the whole transaction');
         END;
     END IF;
 END $$;
@@ -609,7 +660,48 @@ BEGIN
     works := set_config('holdfast.works', replace(works, '[' || tag || ']', ''), true);
 END $$;
 
--- Commits after each batch, and passes over rows that are in use.
+-- Deletes the expired rows from 32 pages of each table, chosen by chance, so that it needs neither an index nor a note of its
+-- place. It waits for nothing. Only the trigger of the commit may call it.
+--
+-- It has its owner's rights, so that the application needs no DELETE. It therefore touches only that owner's tables, and
+-- finds nothing through the caller's search_path. Before version 14, PostgreSQL would read the whole table.
+CREATE OR REPLACE FUNCTION holdfast_sweep(place name) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET enable_tidscan = on SET jit = off AS $$
+DECLARE
+    own      record;
+    deadline timestamptz;
+    page     bigint;
+    deleted  bigint;
+BEGIN
+    FOR own IN SELECT oid::regclass AS name,
+                      CASE relname WHEN 'holdfast_done' THEN 'expires_at < now()' ELSE $c$used_at < now() - interval '192 hours'$c$ END AS is_expired
+        FROM pg_class
+        WHERE relname IN ('holdfast_guards', 'holdfast_done') AND relnamespace = to_regnamespace(quote_ident(place)) AND relkind = 'r'
+          AND pg_get_userbyid(relowner) = current_user AND pg_trigger_depth() > 0 AND current_setting('server_version_num')::int >= 140000
+    LOOP
+        EXECUTE format('LOCK TABLE %s IN ROW EXCLUSIVE MODE NOWAIT', own.name);
+        deadline := clock_timestamp() + interval '10 ms';
+        -- random() would disturb a session that has called setseed().
+        page := 32 * abs(hashtextextended(deadline::text, txid_current())
+                         % ((pg_relation_size(own.name) - 1) / current_setting('block_size')::int / 32 + 1));
+        LOOP
+            EXECUTE format('DELETE FROM %s WHERE ctid = ANY (ARRAY(SELECT ctid FROM %1$s WHERE ctid >= $1 AND ctid < $2 AND %s LIMIT 200 FOR UPDATE SKIP LOCKED))',
+                           own.name, own.is_expired) USING format('(%s,0)', page)::tid, format('(%s,0)', page + 32)::tid;
+            GET DIAGNOSTICS deleted = ROW_COUNT;
+            EXIT WHEN deleted < 200 OR clock_timestamp() > deadline;
+        END LOOP;
+    END LOOP;
+END $$;
+GRANT EXECUTE ON FUNCTION holdfast_sweep TO PUBLIC;
+
+-- An administrator may be upgrading the tables of another account.
+BEGIN
+    EXECUTE format('ALTER FUNCTION holdfast_sweep OWNER TO %s', (SELECT relowner::regrole FROM pg_class WHERE oid = to_regclass('holdfast_done')));
+EXCEPTION WHEN insufficient_privilege THEN
+    RAISE WARNING 'holdfast: nothing is pruned until the function holdfast_sweep has the same owner as the table holdfast_done';
+END;
+
+-- Prunes both tables whole. It commits after each batch, and passes over rows that are in use.
 CREATE OR REPLACE PROCEDURE holdfast_prune() LANGUAGE plpgsql AS $$
 DECLARE
     batch text[] := ARRAY[''];
@@ -688,17 +780,17 @@ BEGIN
     END LOOP;
 END $$;
 
--- Protected tables. The setting holdfast.passed lists the guards that this transaction has passed; a mark adds only a
--- comma. The setting is local, so it ends with the lock on the guard's row. A trigger keeps the list, and not the
--- routines, because an older client may put its own routines back.
+-- Protected tables. The setting holdfast.passed lists the guards and marks that this transaction has passed. Each entry has
+-- '<', the id of their schema and ':', and for a guard its name and a comma. The setting is local, so it ends with the lock
+-- on the guard's row. A trigger keeps the list, so a database without rules does not pay for it.
 CREATE OR REPLACE FUNCTION holdfast_note_pass() RETURNS trigger LANGUAGE plpgsql AS $$
 DECLARE
     passed text := coalesce(current_setting('holdfast.passed', true), '');
-    entry  text := ',';
+    entry  text := '<' || to_regnamespace(quote_ident(TG_TABLE_SCHEMA))::oid || ':';
 BEGIN
     IF TG_TABLE_NAME = 'holdfast_guards' THEN
         -- The old rows of a dump would make the list so long that the restore stalls.
-        entry := CASE WHEN NEW.used_at > now() - interval '1 minute' THEN NEW.name || ',' END;
+        entry := CASE WHEN NEW.used_at > now() - interval '1 minute' THEN entry || NEW.name || ',' END;
     END IF;
     IF strpos(passed, entry) = 0 THEN
         passed := set_config('holdfast.passed', passed || entry, true);
@@ -711,31 +803,31 @@ CREATE OR REPLACE FUNCTION holdfast_bypass(is_on boolean DEFAULT true) RETURNS b
     SELECT set_config('holdfast.bypass', is_on::text, true) = 'true'
 $$;
 
--- Whether this transaction has passed a guard or opened a mark, and has passed the guards of all these locks. It reads
--- no table, so it works with any search_path.
-CREATE OR REPLACE FUNCTION holdfast_may_write(locks text[]) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+-- Whether this transaction has passed a guard or opened a mark of this schema, and has passed its guards of all these locks.
+-- It reads no table, so it works with any search_path. A rule's triggers have the schema as a constant, so the rule follows
+-- a renamed schema, and a dump.
+CREATE OR REPLACE FUNCTION holdfast_may_write_in(place regnamespace, locks text[]) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
 DECLARE
     passed  text := current_setting('holdfast.passed', true);
-    has_all boolean := passed <> '';
+    prefix  text := '<' || place::oid || ':';
+    has_all boolean := strpos(passed, prefix) > 0;
     lock    text;
-    checked text;
 BEGIN
     FOREACH lock IN ARRAY locks LOOP
-        CONTINUE WHEN lock = checked;
-        has_all := has_all AND strpos(passed, left(encode(sha256(convert_to(lock, 'UTF8')), 'hex'), 32)) > 0;
-        checked := lock;
+        has_all := has_all AND strpos(passed, prefix || left(encode(sha256(convert_to(lock, 'UTF8')), 'hex'), 32)) > 0;
     END LOOP;
     RETURN (has_all OR current_setting('holdfast.bypass', true) = 'true') IS TRUE;
 END $$;
 
 -- The same for an update, which needs no lock if it changes neither a watched column nor its lock. The server prepares
 -- a trigger's WHEN for each statement, so comparing the locks there would cost a tenth of a short transaction.
-CREATE OR REPLACE FUNCTION holdfast_may_update(is_changed boolean, old_lock text, new_lock text) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
+CREATE OR REPLACE FUNCTION holdfast_may_update_in(place regnamespace, is_changed boolean, old_lock text, new_lock text) RETURNS boolean
+LANGUAGE plpgsql STABLE AS $$
 BEGIN
     RETURN (NOT is_changed AND old_lock IS NOT DISTINCT FROM new_lock
-            OR strpos(current_setting('holdfast.passed', true), left(encode(sha256(convert_to(old_lock, 'UTF8')), 'hex'), 32)) > 0
+            OR strpos(current_setting('holdfast.passed', true), '<' || place::oid || ':' || left(encode(sha256(convert_to(old_lock, 'UTF8')), 'hex'), 32)) > 0
                AND (new_lock = old_lock
-                    OR strpos(current_setting('holdfast.passed', true), left(encode(sha256(convert_to(new_lock, 'UTF8')), 'hex'), 32)) > 0)
+                    OR strpos(current_setting('holdfast.passed', true), '<' || place::oid || ':' || left(encode(sha256(convert_to(new_lock, 'UTF8')), 'hex'), 32)) > 0)
             OR current_setting('holdfast.bypass', true) = 'true') IS TRUE;
 END $$;
 
@@ -769,11 +861,11 @@ BEGIN
     END IF;
     SELECT refobjid INTO bound FROM pg_trigger t JOIN pg_depend ON classid = t.tableoid AND objid = t.oid
     WHERE tgrelid IN (SELECT TG_RELID UNION SELECT pg_partition_ancestors(TG_RELID)) AND tgname = TG_NAME AND refclassid = 'pg_namespace'::regclass;
-    IF bound IS NOT NULL AND TG_OP <> 'TRUNCATE' THEN
+    IF TG_OP <> 'TRUNCATE' AND EXISTS (SELECT FROM pg_class WHERE relname = 'holdfast_guards' AND relnamespace <> bound) THEN
         remedy := format('%s, with the guards of the schema %s', remedy, bound);
     END IF;
     IF NOT EXISTS (SELECT FROM pg_trigger JOIN pg_class c ON c.oid = tgrelid -- as after a restore of this table alone
-                   WHERE tgname = 'holdfast_note_pass' AND bound IS NULL OR tgname = 'holdfast_note_bound_pass' AND relnamespace = bound) THEN
+                   WHERE tgname = 'holdfast_note_pass' AND relnamespace = coalesce(bound, relnamespace)) THEN
         remedy := 'install the schema of the guards again, because its own triggers are missing';
     END IF;
     message := format('holdfast LK012: %s of %I.%I in the database %I needs %s; %s',
@@ -824,80 +916,26 @@ BEGIN
     RETURN CASE TG_OP WHEN 'DELETE' THEN OLD ELSE NEW END;
 END $$;
 
--- The checks of a bound rule, which accepts only the guards and marks of one schema. Its triggers have that schema as a
--- constant, so the rule follows a renamed schema, and a dump. These functions have names of their own, because an older
--- client may put its own protection_checks.sql back.
+-- How holdfast_protect turns a rule into triggers. Those call the functions of protection_checks.sql.
 
--- Like holdfast_note_pass, but each entry begins with '<', the schema's id and ':'. Rules that are not bound accept it too.
-CREATE OR REPLACE FUNCTION holdfast_note_bound_pass() RETURNS trigger LANGUAGE plpgsql AS $$
-DECLARE
-    passed text := coalesce(current_setting('holdfast.passed', true), '');
-    entry  text := '<' || to_regnamespace(quote_ident(TG_TABLE_SCHEMA))::oid || ':';
-BEGIN
-    IF TG_TABLE_NAME = 'holdfast_guards' THEN
-        entry := CASE WHEN NEW.used_at > now() - interval '1 minute' THEN entry || NEW.name || ',' END;
-    END IF;
-    IF strpos(passed, entry) = 0 THEN
-        passed := set_config('holdfast.passed', passed || entry, true);
-    END IF;
-    RETURN NULL;
-END $$;
-
--- Like holdfast_may_write.
-CREATE OR REPLACE FUNCTION holdfast_may_write_in(place regnamespace, locks text[]) RETURNS boolean LANGUAGE plpgsql STABLE AS $$
-DECLARE
-    passed  text := current_setting('holdfast.passed', true);
-    prefix  text := '<' || place::oid || ':';
-    has_all boolean := strpos(passed, prefix) > 0;
-    lock    text;
-BEGIN
-    FOREACH lock IN ARRAY locks LOOP
-        has_all := has_all AND strpos(passed, prefix || left(encode(sha256(convert_to(lock, 'UTF8')), 'hex'), 32)) > 0;
-    END LOOP;
-    RETURN (has_all OR current_setting('holdfast.bypass', true) = 'true') IS TRUE;
-END $$;
-
--- Like holdfast_may_update.
-CREATE OR REPLACE FUNCTION holdfast_may_update_in(place regnamespace, is_changed boolean, old_lock text, new_lock text) RETURNS boolean
-LANGUAGE plpgsql STABLE AS $$
-BEGIN
-    RETURN (NOT is_changed AND old_lock IS NOT DISTINCT FROM new_lock
-            OR strpos(current_setting('holdfast.passed', true), '<' || place::oid || ':' || left(encode(sha256(convert_to(old_lock, 'UTF8')), 'hex'), 32)) > 0
-               AND (new_lock = old_lock
-                    OR strpos(current_setting('holdfast.passed', true), '<' || place::oid || ':' || left(encode(sha256(convert_to(new_lock, 'UTF8')), 'hex'), 32)) > 0)
-            OR current_setting('holdfast.bypass', true) = 'true') IS TRUE;
-END $$;
-
--- How holdfast_protect turns a rule into triggers. Those call the functions of protection_checks.sql and protection_bound.sql.
-
--- Adds or removes a pair of triggers that keep holdfast.passed, and that have the name of their function. Either change
--- waits for the guarded transactions that are open.
-CREATE OR REPLACE FUNCTION holdfast_set_note_triggers(note name, is_on boolean) RETURNS void LANGUAGE plpgsql AS $$
+-- Adds or removes the triggers that keep holdfast.passed. Either change waits for the guarded transactions that are open.
+CREATE OR REPLACE FUNCTION holdfast_note_passes(is_on boolean) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
     tables regclass[] := '{holdfast_guards,holdfast_done}'::text[];
     own    regclass;
 BEGIN
     FOREACH own IN ARRAY tables LOOP
-        CONTINUE WHEN is_on = EXISTS (SELECT FROM pg_trigger WHERE tgrelid = own AND tgname = note);
+        CONTINUE WHEN is_on = EXISTS (SELECT FROM pg_trigger WHERE tgrelid = own AND tgname = 'holdfast_note_pass');
         IF is_on THEN
             PERFORM holdfast_lock_tables(tables, 'SHARE ROW EXCLUSIVE');
-            EXECUTE format('CREATE TRIGGER %I AFTER INSERT OR UPDATE OF alone_at ON %s FOR EACH ROW EXECUTE FUNCTION %1$I()', note, own);
+            EXECUTE format('CREATE TRIGGER holdfast_note_pass AFTER INSERT OR UPDATE OF alone_at ON %s FOR EACH ROW EXECUTE FUNCTION holdfast_note_pass()', own);
         ELSIF current_setting('transaction_isolation') = 'read committed' -- an older snapshot may miss a protected table
               AND (SELECT pg_has_role(relowner, 'USAGE') FROM pg_class WHERE oid = own) THEN
             PERFORM holdfast_lock_tables(tables, 'ACCESS EXCLUSIVE');
-            EXECUTE format('DROP TRIGGER %I ON %s', note, own);
+            -- The second is from a bound rule of 0.9.0.
+            EXECUTE format('DROP TRIGGER holdfast_note_pass ON %s; DROP TRIGGER IF EXISTS holdfast_note_bound_pass ON %1$s', own);
         END IF;
     END LOOP;
-END $$;
-
--- Only a bound rule adds the second pair, so that other databases do not pay for it.
-CREATE OR REPLACE FUNCTION holdfast_note_passes(is_on boolean) RETURNS void LANGUAGE plpgsql AS $$
-BEGIN
-    PERFORM holdfast_set_note_triggers('holdfast_note_pass', is_on);
-    IF NOT is_on OR EXISTS (SELECT FROM pg_depend WHERE classid = 'pg_trigger'::regclass AND refclassid = 'pg_proc'::regclass
-                            AND refobjid IN (to_regproc('holdfast_may_write_in'), to_regproc('holdfast_may_update_in'))) THEN
-        PERFORM holdfast_set_note_triggers('holdfast_note_bound_pass', is_on);
-    END IF;
 END $$;
 
 -- Puts row_name in place of each ROW in a lock's expression, but not within quotes.
@@ -921,13 +959,12 @@ $$;
 CREATE OR REPLACE FUNCTION holdfast_create_check(target regclass, name text, rule jsonb, watched text, bound regnamespace)
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
-    opening   text := CASE WHEN bound IS NULL THEN '(' ELSE format('_in(%L, ', bound) END;
     operation text := rule->>'operation';
     lock      text := rule->>'lock';
     changes   text := coalesce(holdfast_lock_of(watched, 'OLD') || ' IS DISTINCT FROM ' || holdfast_lock_of(watched, 'NEW'), 'true');
     is_wrong  text := CASE WHEN operation = 'update' AND lock IS NOT NULL
-        THEN format('NOT holdfast_may_update%s%s, %s, %s)', opening, changes, holdfast_lock_of(lock, 'OLD'), holdfast_lock_of(lock, 'NEW'))
-        ELSE format('%s AND NOT holdfast_may_write%s%s)', changes, opening, holdfast_locks_for(operation, lock, 'OLD', 'NEW')) END;
+        THEN format('NOT holdfast_may_update_in(%L, %s, %s, %s)', bound, changes, holdfast_lock_of(lock, 'OLD'), holdfast_lock_of(lock, 'NEW'))
+        ELSE format('%s AND NOT holdfast_may_write_in(%L, %s)', changes, bound, holdfast_locks_for(operation, lock, 'OLD', 'NEW')) END;
     action    text := format('%s ON %s FOR EACH %s WHEN (%s) EXECUTE FUNCTION holdfast_unguarded(%L)', replace(operation, 'locked_', ''),
                              target, CASE operation WHEN 'truncate' THEN 'STATEMENT' ELSE 'ROW' END, is_wrong, rule);
     -- The server refuses to change the type of a column that a trigger uses. Its error shows only the trigger's name.
@@ -1035,7 +1072,6 @@ END $$;
 CREATE OR REPLACE FUNCTION holdfast_set_rule(target regclass, lock text, operations text[], columns text[], mode text, bound regnamespace)
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
-    notes        name[] := CASE WHEN bound IS NULL THEN '{holdfast_note_pass}' ELSE '{holdfast_note_pass,holdfast_note_bound_pass}' END;
     own_tables   regclass[] := ARRAY[to_regclass('holdfast_guards'), to_regclass('holdfast_done')];
     old_triggers text[];
     lock_mode    text;
@@ -1049,9 +1085,9 @@ BEGIN
     PERFORM holdfast_check_rule(target, lock, operations, columns, mode);
     old_triggers := ARRAY(SELECT tgname FROM pg_trigger WHERE tgrelid = target AND starts_with(tgname, 'holdfast_protect_'));
     lock_mode := CASE old_triggers WHEN '{}' THEN 'SHARE ROW EXCLUSIVE' ELSE 'ACCESS EXCLUSIVE' END;
-    IF mode <> 'off' AND 2 * cardinality(notes) > (SELECT count(*) FROM pg_trigger WHERE tgname = ANY (notes) AND tgrelid = ANY (own_tables)) THEN
+    IF mode <> 'off' AND 2 > (SELECT count(*) FROM pg_trigger WHERE tgname = 'holdfast_note_pass' AND tgrelid = ANY (own_tables)) THEN
         PERFORM holdfast_lock_tables(own_tables || target, lock_mode);
-        PERFORM holdfast_set_note_triggers(note, true) FROM unnest(notes) note;
+        PERFORM holdfast_note_passes(true);
     ELSIF mode <> 'off' OR old_triggers <> '{}' THEN
         PERFORM holdfast_lock_tables(ARRAY[target], lock_mode);
     END IF;
@@ -1062,16 +1098,8 @@ BEGIN
     PERFORM holdfast_record_rule(target, lock, operations, columns, mode) WHERE mode <> 'off';
 END $$;
 
+-- The rule is bound to the schema in which this session finds Holdfast's tables, and accepts only that schema's guards.
 CREATE OR REPLACE FUNCTION holdfast_protect(target regclass, lock text DEFAULT NULL,
-    operations text[] DEFAULT '{insert,update,delete,truncate}', columns text[] DEFAULT NULL, mode text DEFAULT 'refuse')
-RETURNS void LANGUAGE plpgsql AS $$
-BEGIN
-    PERFORM holdfast_set_rule(target, lock, operations, columns, mode, NULL);
-END $$;
-
--- Binds the rule to the schema in which this session finds Holdfast's tables. One more parameter of holdfast_protect would
--- make its calls ambiguous once an older client has put its own version back.
-CREATE OR REPLACE FUNCTION holdfast_protect_bound(target regclass, lock text DEFAULT NULL,
     operations text[] DEFAULT '{insert,update,delete,truncate}', columns text[] DEFAULT NULL, mode text DEFAULT 'refuse')
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
@@ -1086,14 +1114,47 @@ BEGIN
     PERFORM holdfast_set_rule(target, lock, operations, columns, mode, bound);
 END $$;
 
-GRANT EXECUTE ON FUNCTION holdfast_may_update, holdfast_blocks_others, holdfast_await_blockers, holdfast_lock_tables,
-    holdfast_has_columns, holdfast_broken, holdfast_record_rule, holdfast_may_write_in, holdfast_may_update_in, holdfast_note_bound_pass,
-    holdfast_set_note_triggers, holdfast_create_check, holdfast_create_checks, holdfast_set_rule, holdfast_protect_bound TO PUBLIC;
+GRANT EXECUTE ON FUNCTION holdfast_blocks_others, holdfast_await_blockers, holdfast_lock_tables, holdfast_has_columns, holdfast_broken,
+    holdfast_record_rule, holdfast_may_write_in, holdfast_may_update_in, holdfast_note_passes, holdfast_create_check,
+    holdfast_create_checks, holdfast_set_rule TO PUBLIC;
+
+-- What an installation does for the rules that are there.
 
 -- Holdfast's tables may have been dropped with their triggers, and created again above.
 IF EXISTS (SELECT FROM pg_trigger WHERE tgfoid = to_regproc('holdfast_unguarded')) THEN
     PERFORM holdfast_note_passes(true);
 END IF;
+
+-- Up to 0.9.0, a rule could accept the guards of any schema. This binds it where no other schema can be meant. It waits less
+-- than a second in all, and a rule that it leaves goes on working with its release's functions. It also locks Holdfast's
+-- tables, because a guard that is already open has not noted its schema. This must be the last step that takes long.
+DECLARE
+    own_wait CONSTANT text := current_setting('lock_timeout');
+    deadline CONSTANT timestamptz := clock_timestamp() + interval '600 ms';
+    rule     record;
+BEGIN
+    FOR rule IN
+        SELECT tgrelid::regclass AS target, string_agg(format('DROP TRIGGER %I ON %s; %s', tgname, tgrelid::regclass,
+                   regexp_replace(pg_get_triggerdef(t.oid), 'holdfast_may_(write|update)[(]',
+                                  format(E'holdfast_may_\\1_in(''%s'', ', here))), '; ') AS change
+        FROM pg_trigger t JOIN pg_class c ON c.oid = tgrelid
+        WHERE tgfoid = to_regproc('holdfast_unguarded') AND tgparentid = 0
+          AND t.oid NOT IN (SELECT objid FROM pg_depend WHERE classid = 'pg_trigger'::regclass AND refclassid = 'pg_namespace'::regclass)
+          AND (relnamespace = here OR NOT EXISTS (SELECT FROM pg_class WHERE relname = 'holdfast_guards' AND relnamespace <> here))
+          AND NOT EXISTS (SELECT FROM pg_trigger part WHERE part.tgfoid = t.tgfoid AND part.tgenabled <> 'O' -- a new trigger is enabled
+                                                        AND part.tgrelid IN (SELECT c.oid UNION SELECT relid FROM pg_partition_tree(c.oid)))
+        GROUP BY tgrelid
+    LOOP
+        BEGIN
+            PERFORM holdfast_limit_wait(least(200, -holdfast_ms_since(deadline)));
+            LOCK TABLE holdfast_guards, holdfast_done IN SHARE ROW EXCLUSIVE MODE;
+            EXECUTE rule.change;
+        EXCEPTION WHEN lock_not_available OR deadlock_detected OR insufficient_privilege THEN
+            RAISE WARNING 'holdfast: the rule of % still accepts the guards of any schema (%); protect the table again', rule.target, SQLERRM;
+        END;
+    END LOOP;
+    PERFORM set_config('lock_timeout', own_wait, true);
+END;
 
 -- Changes if a routine or a trigger is dropped or altered.
 CREATE OR REPLACE FUNCTION holdfast_schema_digest(place oid) RETURNS text LANGUAGE sql STABLE AS $$
@@ -1106,17 +1167,14 @@ CREATE OR REPLACE FUNCTION holdfast_schema_digest(place oid) RETURNS text LANGUA
             is_own, is_recent, join, keep_alive, limit_wait, lock, lock_of, lock_rows, lock_tables, lock_until,
             locks_for, mark_name, may_update, may_update_in, may_write, may_write_in, ms_since, note_bound_pass,
             note_pass, note_passes, once, open, open_mark, pass_unannounced, prepare_first_rule, protect, protect_bound,
-            protected, prune, record_rule, refuse, schema_digest, set_note_triggers, set_rule, silence, take_over,
-            try_once, unguarded
+            protected, prune, record_rule, refuse, schema_digest, set_note_triggers, set_rule, silence, sweep,
+            take_over, try_once, unguarded
         }'::text[])
     )), triggers AS (SELECT proname FROM pg_trigger JOIN routines ON routines.oid = tgfoid)
     SELECT encode(sha256(convert_to(concat(
         (SELECT string_agg(proname || CASE proname WHEN 'holdfast_silence' THEN '' ELSE prosrc END, ',' ORDER BY proname, prosrc) FROM routines),
         count(*) FILTER (WHERE proname = 'holdfast_check_commit'),
-        count(*) FILTER (WHERE proname = 'holdfast_note_pass') = 2 OR count(*) FILTER (WHERE proname = 'holdfast_unguarded') = 0,
-        count(*) FILTER (WHERE proname = 'holdfast_note_bound_pass') = 2 OR NOT EXISTS (
-            SELECT FROM pg_depend WHERE classid = 'pg_trigger'::regclass AND refclassid = 'pg_namespace'::regclass AND refobjid = place
-                                    AND objid IN (SELECT oid FROM pg_trigger WHERE tgfoid IN (SELECT oid FROM routines)))
+        count(*) FILTER (WHERE proname = 'holdfast_note_pass') = 2 OR count(*) FILTER (WHERE proname = 'holdfast_unguarded') = 0
     ), 'UTF8')), 'hex') FROM triggers
 $$;
 EXECUTE format('COMMENT ON FUNCTION holdfast_schema_digest(oid) IS %L',

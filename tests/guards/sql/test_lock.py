@@ -155,7 +155,7 @@ def test_a_snapshot_that_has_missed_a_holder_is_refused(old, new, known):
     old.balance()
     deposit(new, NAME)
     lock(old, "a")
-    with refused("LK008.*READ COMMITTED"):
+    with refused("LK008.*retry"):
         lock(old, "a", NAME)
 
 
@@ -166,7 +166,7 @@ def test_a_waiter_with_a_snapshot_is_refused_but_no_other_name(url, old, new, le
         deposit(Session(url), "other", level=level)
         waiter = blocked(lambda: deposit(new, NAME, level=level))
         eventually(lambda: old.count("pg_locks WHERE NOT granted"))
-    with refused("LK008.*READ COMMITTED"):
+    with refused("LK008.*retry"):
         waiter.result(60)
 
 

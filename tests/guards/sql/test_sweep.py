@@ -55,6 +55,12 @@ def sweep_until(session, condition, level=""):
     eventually(lambda: sweep(session, level) or condition())
 
 
+@pytest.fixture(autouse=True)
+def no_empty_pages(new):
+    new("TRUNCATE holdfast_guards")
+    new("TRUNCATE holdfast_done")
+
+
 def test_it_reaches_each_old_row_among_many_that_are_kept(old, new):
     add_marks(new, "kept", 20_000, KEPT)
     add_marks(new, "old", 3000, EXPIRED)

@@ -21,8 +21,8 @@ BEGIN
         WHERE tgfoid = to_regproc('holdfast_unguarded') AND tgparentid = 0
           AND t.oid NOT IN (SELECT objid FROM pg_depend WHERE classid = 'pg_trigger'::regclass AND refclassid = 'pg_namespace'::regclass)
           AND (relnamespace = here OR NOT EXISTS (SELECT FROM pg_class WHERE relname = 'holdfast_guards' AND relnamespace <> here))
-          AND NOT EXISTS (SELECT FROM pg_trigger other WHERE other.tgfoid = t.tgfoid AND other.tgenabled <> 'O' -- a new trigger is enabled
-                                                         AND other.tgrelid IN (SELECT c.oid UNION SELECT relid FROM pg_partition_tree(c.oid)))
+          AND NOT EXISTS (SELECT FROM pg_trigger part WHERE part.tgfoid = t.tgfoid AND part.tgenabled <> 'O' -- a new trigger is enabled
+                                                        AND part.tgrelid IN (SELECT c.oid UNION SELECT relid FROM pg_partition_tree(c.oid)))
         GROUP BY tgrelid
     LOOP
         BEGIN

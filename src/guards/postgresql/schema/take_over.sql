@@ -151,13 +151,16 @@ CREATE OR REPLACE FUNCTION holdfast_announce(mine text) RETURNS boolean LANGUAGE
 DECLARE
     -- The table's id keeps tenants apart.
     name_key  bigint := hashtextextended(substr(mine, 5, 32) COLLATE "C", 'holdfast_guards'::regclass::oid::bigint);
-    announced int := nullif(current_setting('holdfast.announced', true), '')::int;
-    doubles   boolean := announced >= 16 AND announced & (announced - 1) = 0;
+    announced int;
+    doubles   boolean;
 BEGIN
-    IF announced = 0 AND substr(mine, 38, 19)::numeric > 0 THEN -- a key came first, and has turned the keepalive on
-        PERFORM set_config(name, NULL, true) FROM unnest('{tcp_keepalives_idle,tcp_keepalives_interval,tcp_keepalives_count}'::text[]) name;
-    END IF;
-    IF (CASE WHEN doubles OR announced < 0 THEN true ELSE NOT pg_try_advisory_xact_lock(name_key) END) THEN
+    -- The server prepares each expression once in a transaction, so the first free name needs few of them.
+    IF (CASE WHEN current_setting('holdfast.announced', true) <> '' THEN true ELSE NOT pg_try_advisory_xact_lock(name_key) END) THEN
+        announced := nullif(current_setting('holdfast.announced', true), '')::int;
+        doubles := announced >= 16 AND announced & (announced - 1) = 0;
+        IF announced = 0 AND substr(mine, 38, 19)::numeric > 0 THEN -- a key came first, and has turned the keepalive on
+            PERFORM set_config(name, NULL, true) FROM unnest('{tcp_keepalives_idle,tcp_keepalives_interval,tcp_keepalives_count}'::text[]) name;
+        END IF;
         BEGIN
             IF (CASE WHEN doubles THEN NOT holdfast_has_room() ELSE announced < 0 END) THEN
                 PERFORM set_config('holdfast.announced', '-1', true), holdfast_pass_unannounced(name_key, mine);

@@ -432,7 +432,8 @@ static void the_limit_ends_no_retry(void **state)
     int runs = 0;
 
     (void)state;
-    expect(HF_OK, hf_transact(client, HF_NAMES("a"), 0, db, fail_twice, &runs, HF_TX_OPTIONS(.retries = 2), NULL, &err));
+    expect(HF_OK,
+           hf_transact(client, HF_NAMES("a"), 0, db, fail_twice, &runs, HF_TX_OPTIONS(.retries = 2), NULL, &err));
     assert_int_equal(runs, 3);
 }
 

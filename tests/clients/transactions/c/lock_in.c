@@ -307,7 +307,7 @@ static void an_old_snapshot_is_refused(void **state)
            hf_lock_in(rival, HF_NAMES("a"), 0, HF_LOCK_IN_OPTIONS(.work = send_sql, .arg = TEXT(DEPOSIT("a"))), &err));
     must_send(rival, "COMMIT");
     expect(HF_RETRY, lock("a", WAIT_MS, NULL, NULL));
-    expect_text(dialect_is("sqlite") ? "BEGIN IMMEDIATE" : "READ COMMITTED");
+    expect_text(dialect_is("sqlite") ? "BEGIN IMMEDIATE" : "missed a holder");
 }
 
 static void bad_calls_are_refused(void **state)
