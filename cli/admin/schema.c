@@ -138,9 +138,9 @@ static void print_replacement(const char *name, const char *definition, struct s
 }
 
 /*
- * The schema begins with the procedure that waits, and ends with a check. A script that leaves out what exists has no need
- * to wait. Replacing comes late. By then the account has proved that it may create procedures, those that a new body calls
- * exist, and so does one that an interrupted script has dropped.
+ * The schema begins with the procedure that waits, and ends with a check. A script that leaves out what exists has no
+ * need to wait. Replacing comes late. By then the account has proved that it may create procedures, those that a new
+ * body calls exist, and so does one that an interrupted script has dropped.
  */
 static void print_mysql_guards(const struct request *request, struct script *script)
 {

@@ -45,12 +45,12 @@ HF_API const char *hf_guard_replacement(size_t index);
  *
  *  name        parameters
  *  "guard"     stamp                   the first statement of a transaction
- *  "join"      stamp, wait_ms          the same in a transaction that is already open; reads before it are not protected
+ *  "join"      stamp, wait_ms          the same in an open transaction; reads before it are not protected
  *  "result"    key                     a query: one row (request, result) if the work is done
  *  "mark"      key                     the same, but also for unfinished work, whose request begins "#holdfast-open-"
  *
- * On MySQL and SQLite, a refusal of "join" leaves the transaction open; on PostgreSQL, set a savepoint first. SQLite takes
- * no wait_ms, and marks work with these:
+ * On MySQL and SQLite, a refusal of "join" leaves the transaction open; on PostgreSQL, set a savepoint first. SQLite
+ * takes no wait_ms, and marks work with these:
  *
  *  "once"      key, request, keep_ms   writes a mark that commits with the work; fails if the work is done
  *  "try_once"  key, request, keep_ms   like "once", but its refusal leaves the transaction open

@@ -21,7 +21,7 @@ int hf__lock_in_postgresql(const hf__lock_call *call);
 int hf__lock_in_mysql(const hf__lock_call *call);
 int hf__lock_in_sqlite(const hf__lock_call *call);
 
-/* Each follows a work that has ended with `status`, and proves the lock after a success. They return the first failure. */
+/* Each follows a work that ended with `status`, and proves the lock after a success. They return the first failure. */
 int hf__lock_end_on_postgresql(const hf__lock_call *call, int status);
 int hf__lock_end_on_mysql(const hf__lock_call *call, int status);
 
