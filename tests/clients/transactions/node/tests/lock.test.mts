@@ -351,9 +351,11 @@ withLibrariesAt(process.env.HF_QUICK ? [] : mysqlBanks, (library, target) => {
   for (const form of ['lockIn', 'transaction()']) {
     test(`Prisma's timeout in the work of ${form} leaves no permission`, async () => {
       const { id, expect } = accountIn(library, target);
-      const begin = <T,>(fn: (tx: object) => Promise<T>) => prisma.$transaction(fn, { timeout: 1000 });
+      const options = { timeout: 1000 };
       const lock = (tx: object) => lockIn(tx, id, () => sleep(1500).then(() => expect(0)));
-      const call = form === 'lockIn' ? begin(lock) : transaction(begin, lock, { key: id });
+      const call = form === 'lockIn'
+        ? prisma.$transaction(lock, options)
+        : transaction((fn) => prisma.$transaction(fn, options), lock, { key: id });
       await assert.rejects(call, { code: 'P2028' });
       await expect(0);
     });
