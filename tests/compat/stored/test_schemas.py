@@ -189,6 +189,7 @@ def test_the_installer_binds_a_rule_where_no_other_schema_can_be_meant(release, 
     own("CREATE TABLE entry (id INT) PARTITION BY LIST (id); CREATE TABLE rest PARTITION OF entry DEFAULT")
     for table in "account", "public.shared", "paused", "entry":
         own("SELECT holdfast_protect(?, lock => ?)", table, OWN_LOCK)
+    protect(other)
     own("ALTER TABLE paused DISABLE TRIGGER USER; ALTER TABLE account RENAME id TO number")
     apply_schema(own.url)
     check_binding(own, other, DEPOSIT_OF_OWN.replace("id =", "number ="))

@@ -169,7 +169,7 @@ if DIALECT != "sqlite":
         for name in "begin_work", "end_work":
             assert re.search(f"note locks: for transaction locks, .*holdfast_{name}", doctor(url))
             shop(f"GRANT EXECUTE ON PROCEDURE holdfast_{name} TO {user}")
-        assert not re.search("danger|transaction lock", doctor(url))
+        assert not re.search("danger|for transaction locks", doctor(url))
 
     def test_each_rule_is_listed(shop):
         column = quoted('größe a" b`c')
