@@ -89,3 +89,11 @@ hf__plan hf__plan_for_period(const hf__plan *plan, const hf_period *period)
         copy.mark.keep_ms = least_ms;
     return copy;
 }
+
+/* The other half of the day allows for wrong clocks. */
+bool hf__plan_needs_mark(const hf__plan *plan, const hf_period *period, int64_t done_ms)
+{
+    int64_t kept_until_ms = done_ms + (period->end_ms - period->start_ms) + DAY_MS / 2;
+
+    return plan->begun_ms < period->end_ms || plan->begun_ms < kept_until_ms;
+}

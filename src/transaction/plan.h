@@ -28,4 +28,7 @@ int hf__plan_complete(hf__plan *plan, const hf_tx_options *options);
 /* Returns the plan for one period of its job. It refers to `period`. */
 hf__plan hf__plan_for_period(const hf__plan *plan, const hf_period *period);
 
+/* Whether the database is sure to have kept the mark of a period whose work was done at done_ms. */
+bool hf__plan_needs_mark(const hf__plan *plan, const hf_period *period, int64_t done_ms);
+
 #endif

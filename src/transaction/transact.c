@@ -54,13 +54,13 @@ static int take_result_of_store(const hf__plan *plan, hf_lock *job, hf__buffer *
     return hf__tx_result_decode(result, plan->outcome, &plan->session->err);
 }
 
-/* The store's mark may stem from another database, so this one is asked too. It may have forgotten a past period. */
+/* The store's mark may stem from another database, so this one is asked too, unless its own mark may have expired. */
 static int confirm_period(const hf__plan *plan, hf_lock *job, hf__buffer *result)
 {
     hf_period period;
 
     hf_once_period(job, &period);
-    if (period.end_ms <= plan->begun_ms)
+    if (!hf__plan_needs_mark(plan, &period, plan->session->err.holder.since_ms))
         return plan->outcome != NULL ? take_result_of_store(plan, job, result) : HF_OK;
     hf__plan only_look = hf__plan_for_period(plan, &period);
     only_look.work = NULL;

@@ -248,7 +248,7 @@ BEGIN
     ROLLBACK AND NO CHAIN NO RELEASE;
     SET ends_transaction_locks = silence_s > 0, silence_s = IF(silence_s = 0 AND width = 88, 5, silence_s);
     SET @holdfast_ended = NULL, @holdfast_obstacle = CASE
-        WHEN width = 88 THEN CONCAT('it has found no earlier holder ', IF(ends_transaction_locks, 'that has signed its guard', 'of a store''s lock'))
+        WHEN width = 88 THEN CONCAT('it has found no earlier holder ', IF(ends_transaction_locks, 'that has signed its guard', 'of a lock from a store'))
         WHEN ends_transaction_locks THEN 'the holder has the name from a store, or from a call that failed or was undone' END;
     WHILE silence_s > 0 AND next_item < LENGTH(wanted) DO
         -- It reads the committed row twice, because a commit between two reads would look like an open transaction.

@@ -55,7 +55,7 @@ def test_by_default_no_waiter_ends_it(url, new):
         hold(holder, name)
     time.sleep(7)
     for name, holder in holders.items():
-        with refused(f"{TIMEOUT}.*no earlier holder of a store's lock"):
+        with refused(f"{TIMEOUT}.*no earlier holder of a"):
             enter(new, stamp(6, name=name), wait_ms=0)
         if IS_MYSQL:
             new("end_silent", digest(name))

@@ -313,7 +313,7 @@ static void a_refused_commit_is_not_in_doubt(void **state)
     assert_int_equal(items(), 0);
 }
 
-static void a_period_is_checked_in_the_database_unless_it_is_over(void **state)
+static void a_period_is_checked_in_the_database(void **state)
 {
     const hf_tx_options *current = HF_TX_OPTIONS(.key = "a", .every = "360d");
     const hf_tx_options *past = HF_TX_OPTIONS(.key = "fee", .every = "day", .period = "2020-02-02");
@@ -322,8 +322,7 @@ static void a_period_is_checked_in_the_database_unless_it_is_over(void **state)
     expect(HF_OK, run(add_item, NULL, past));
     clear(state);
     expect(HF_MISMATCH, run(add_item, NULL, current));
-    expect(HF_OK, run(add_item, NULL, past));
-    assert_string_equal(outcome.result, "paid");
+    expect(HF_MISMATCH, run(add_item, NULL, past)); /* it was made up just now */
     assert_int_equal(items(), 0);
 }
 
@@ -543,7 +542,7 @@ int main(int argc, char *argv[])
         cmocka_unit_test_setup(a_commit_in_doubt_is_settled_by_its_key, clear),
         cmocka_unit_test_setup(outcomes_are_counted, clear),
         cmocka_unit_test_setup(a_refused_commit_is_not_in_doubt, clear),
-        cmocka_unit_test_setup(a_period_is_checked_in_the_database_unless_it_is_over, clear),
+        cmocka_unit_test_setup(a_period_is_checked_in_the_database, clear),
         cmocka_unit_test_setup(a_stop_ends_the_wait_for_a_key_or_a_lock, clear),
         cmocka_unit_test_setup(bad_arguments_are_refused, clear),
         cmocka_unit_test_setup(no_setting_changes_how_a_transaction_begins_or_ends, clear),
