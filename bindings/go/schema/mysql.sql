@@ -1013,8 +1013,8 @@ END
 -- Pruning. A named lock lets only one batch run at a time. It also tells MariaDB's guards that a row may be locked although
 -- its name is free.
 
--- Looks at the next 2,000 rows after `place`, deletes the old ones for at most 10 ms, and moves `place` on. At the table's
--- end, `place` becomes empty. The caller has the named lock, and no transaction.
+-- Looks at the next 500 rows after `place`, deletes the old ones, and moves `place` on. At the table's end, `place` becomes
+-- empty. It stops after 10 ms, but not before 100 rows, so that a busy server keeps up. The caller has no transaction.
 --
 -- It finds old rows without locks, and deletes them by key. It passes over rows that are in use, because during a wait it
 -- would keep the other rows and gaps of its batch locked. A DELETE cannot do that by itself.
@@ -1022,6 +1022,7 @@ CREATE PROCEDURE IF NOT EXISTS holdfast_prune_batch(of_marks BOOLEAN, INOUT plac
 BEGIN
     DECLARE unused_since BIGINT DEFAULT UNIX_TIMESTAMP() - 8 * 86400;
     DECLARE batch_ends DATETIME(3);
+    DECLARE tried INT DEFAULT 0;
     DECLARE last_name VARBINARY(2048);
     DECLARE old_rows CURSOR FOR
         SELECT name FROM holdfast_guards WHERE NOT of_marks AND name > place AND name <= COALESCE(last_name, X'ff') AND used_s < unused_since
@@ -1032,9 +1033,9 @@ BEGIN
     SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; -- a binary log of statements allows no lower level
     START TRANSACTION;
     IF of_marks THEN
-        SELECT MAX(name) INTO last_name FROM (SELECT name FROM holdfast_done WHERE name > place ORDER BY name LIMIT 1999, 1) last_row;
+        SELECT MAX(name) INTO last_name FROM (SELECT name FROM holdfast_done WHERE name > place ORDER BY name LIMIT 499, 1) last_row;
     ELSE
-        SELECT MAX(name) INTO last_name FROM (SELECT name FROM holdfast_guards WHERE name > place ORDER BY name LIMIT 1999, 1) last_row;
+        SELECT MAX(name) INTO last_name FROM (SELECT name FROM holdfast_guards WHERE name > place ORDER BY name LIMIT 499, 1) last_row;
     END IF;
     -- Debezium cannot parse SKIP LOCKED, so it is in a text.
     SET @holdfast_try = CONCAT('SELECT COUNT(*) INTO @holdfast_is_free FROM holdfast_', IF(of_marks, 'done', 'guards'),
@@ -1047,14 +1048,14 @@ BEGIN
         SET batch_ends = UTC_TIMESTAMP(3) + INTERVAL 10000 MICROSECOND;
         REPEAT
             FETCH old_rows INTO place;
-            SET @holdfast_old_name = place;
+            SET @holdfast_old_name = place, tried = tried + 1;
             EXECUTE holdfast_try;
             IF @holdfast_is_free AND of_marks THEN
                 DELETE FROM holdfast_done WHERE name = place AND expires_at < UTC_TIMESTAMP(3);
             ELSEIF @holdfast_is_free THEN
                 DELETE FROM holdfast_guards WHERE name = place AND used_s < unused_since;
             END IF;
-        UNTIL UTC_TIMESTAMP(3) >= batch_ends END REPEAT;
+        UNTIL tried >= 100 AND UTC_TIMESTAMP(3) >= batch_ends END REPEAT;
     END;
     DEALLOCATE PREPARE holdfast_try;
     COMMIT AND NO CHAIN NO RELEASE;

@@ -128,7 +128,7 @@ def test_a_sweep_is_bounded_and_leaves_the_session_as_it_was(new):
     new("SET autocommit = 0, sql_safe_updates = 1, completion_type = 2")
     sweep(new)
     new("SET TRANSACTION READ WRITE")  # the server refuses this inside a transaction
-    assert new(settings) == before and 8000 <= new.count(OLD_MARKS) < 10_000
+    assert new(settings) == before and 9500 <= new.count(OLD_MARKS) <= 9900
     new.deposit()
     with refused("LK003.*outside a transaction"):
         sweep(new)
