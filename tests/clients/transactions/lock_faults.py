@@ -215,7 +215,8 @@ def work_chooses_another_database(trial: Trial) -> None:
     to_home, to_plain, to_tenant = (f"sql=USE {database.name}" for database in (home, plain, tenant))
     pay(to_plain, to_home).require_ok()
     pay(to_tenant, lock("inner")).require_ok()
-    if (outcome := pay(to_plain)).code not in ("ok", "HF_ETRANSACTION"):  # Java can go back for the proof
+    outcome = pay(to_plain)  # Java can go back for the proof, and JPA wraps an error of its commit
+    if outcome.code not in ("ok", "HF_ETRANSACTION") and "must switch back" not in outcome.text:
         raise Refused(f"the outcome in a database without the routines is {outcome}")
     trial.bench.retire(worker)
 
