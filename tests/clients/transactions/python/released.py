@@ -20,6 +20,7 @@ def import_release(source: Path) -> None:
     assert spec and spec.loader
     sys.modules["holdfast"] = module_from_spec(spec)
     spec.loader.exec_module(sys.modules["holdfast"])
+    vars(sys.modules["holdfast"]).setdefault("InDoubt", type("InDoubt", (Exception,), {}))  # the worker names it
 
 
 import_release(Path(sys.argv.pop(1)))
