@@ -46,11 +46,12 @@ class Version:
 GUARDED = Version("store's lock, with a guard", "mybatis", ("cabinets.Load",))
 RELEASE = Version("the release", "mybatis", ("cabinets.Load",))
 BESIDE_RELEASE = [GUARDED, RELEASE]
+WITHOUT_GUARDS = ("--holdfast.guards.enabled=false", "--holdfast.guards.install=false")
 VERSIONS = [
     Version("transaction lock", "mybatis", ("cabinets.TransactionLockLoad",)),
-    Version("FOR UPDATE", "mybatis", ("cabinets.RowLockLoad", "--holdfast.strict=false")),
+    Version("FOR UPDATE", "mybatis", ("cabinets.RowLockLoad",)),
     GUARDED,
-    Version("store's lock, without a guard", "mybatis", ("cabinets.UnguardedLoad", "--holdfast.strict=false")),
+    Version("store's lock, without a guard", "mybatis", ("cabinets.UnguardedLoad", *WITHOUT_GUARDS)),
     Version("Redisson, without a guard", "redisson", ("cabinets.Load",)),
 ]
 
@@ -218,6 +219,7 @@ def start_all(stack: contextlib.ExitStack, options: argparse.Namespace) -> tuple
         "spring.data.redis.port": redis_port,
         "spring.datasource.url": f"jdbc:mysql://127.0.0.1:{sql_port}{database.path}?{driver}",
         "spring.datasource.hikari.maximum-pool-size": options.pool,
+        "spring.datasource.hikari.transaction-isolation": "TRANSACTION_READ_COMMITTED",  # as in the published figures
         "spring.main.web-application-type": "none",
         "cabinets.statistics": "-",
         "logging.level.root": "error",

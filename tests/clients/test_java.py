@@ -150,7 +150,7 @@ def test_java_service_leaves_nothing_behind(start, server, name, tmp_path):
 @pytest.mark.parametrize("is_named", [True, False])
 def test_java_refuses_an_old_agent(tmp_path, is_named):
     old = tmp_path / "holdfast"
-    old.write_text(f"""#!/bin/sh\n'{HOLDFAST}' serve | sed -u 's/,"stats"]/]/'\n""")
+    old.write_text(f"""#!/bin/sh\n'{HOLDFAST}' serve | sed -u 's/,"stats"//'\n""")
     old.chmod(0o755)
     path = f"{tmp_path}:{os.environ['PATH']}"
     refusal = f"HF_EAGENT.*{re.escape(str(old))} is too old; install the agent of this client's release"

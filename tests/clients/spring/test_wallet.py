@@ -25,7 +25,6 @@ from workers import BUILD, DIES_WITH_US, FOLDER, PATIENCE, Worker, background, n
 SOURCE = Path(__file__).parent / "wallet"
 PAGE = (SOURCE.parents[3] / "docs/guide/migration.md").read_text()
 SECTION = PAGE.partition("### In Spring Boot")[2].partition("\n## ")[0]
-[READ_COMMITTED] = re.findall(r"(?m)^jdbc:mysql:.*\?(.*)", SECTION)
 PROJECT = BUILD / "spring-examples/tests/clients/spring/wallet"
 JARS = {"hikari": PROJECT / "target/dependency", "druid": PROJECT / "druid/target/dependency"}
 URL_PROPERTY = {"hikari": "spring.datasource.url", "druid": "spring.datasource.dynamic.datasource.master.url"}
@@ -51,7 +50,7 @@ def lengthen_waits(source):
 def compile_version(version, pool):
     """Returns its class path."""
     folder = shutil.copytree(SOURCE / "src/main", FOLDER / f"wallet-{next(numbers)}")
-    patches = [] if version == "redisson" else version.split(",")
+    patches = [] if version == "redisson" else ["isolation", *version.split(",")]
     for patch in patches:
         subprocess.run(["patch", "-sp1", "-i", SOURCE / f"{patch}.patch"], cwd=folder, check=True)
     if "one-connection" in patches:  # only these versions serve a crowd
@@ -73,12 +72,6 @@ class Database:
         for table, columns in TABLES.items():
             self.rows(f"CREATE TABLE {table} ({columns})")
         [[self.version]] = self.rows("SELECT version()")
-
-    def migrated_url(self):
-        if self.jdbc_url.startswith("jdbc:postgresql"):
-            return self.jdbc_url
-        variable = "tx_isolation" if self.version.startswith("10.") else "transaction_isolation"
-        return f"{self.jdbc_url}&{READ_COMMITTED.replace('transaction_isolation', variable)}"
 
     def rows(self, statement):
         with self.connection.cursor() as cursor:
@@ -140,7 +133,7 @@ class Deployment:
     def instance(self, version):
         """Starts it at its first use, which empties the tables."""
         if version not in self.instances:
-            url = self.db.jdbc_url if version == "redisson" else self.db.migrated_url()
+            url = self.db.jdbc_url
             new = Instance(compile_version(version, self.pool), f"--{URL_PROPERTY[self.pool]}={url}", self.redis_url)
             self.instances[version] = self.stack.enter_context(closing(new))
             assert new.ask("balance", self.db.new_wallet()) == str(OPENING_BALANCE)
@@ -214,7 +207,7 @@ def test_more_callers_than_druid_has_connections(druid, versions):
 
 
 def test_a_frozen_instance_with_druid_is_taken_over(druid):
-    """The page's own times apply, so this takes half a minute."""
+    """The default times apply, so this takes a quarter of a minute."""
     db, frozen, other = druid.db, druid.instance("as-lock"), druid.instance("annotated")
     db.new_wallet()
     with db.connection.cursor() as cursor:

@@ -290,10 +290,10 @@ class HibernateTest extends Bank {
     }
 
     @Test
-    void theMarkOfAStoreWaitsOnlyForTheChangesOfItsOwnWork() throws Exception {
+    void aStoresOnceIsRefusedOnlyForTheChangesOfItsOwnWork() throws Exception {
         assertThrows(IOException.class, () -> JPA.inTransaction(() -> {
-            STORE.once(id + "-first", grant -> "paid " + account().balance++);
-            STORE.once(id + "-second", grant -> "paid " + account().balance++);
+            assertCode("HF_ETRANSACTION", () -> STORE.once(id + "-first", grant -> "paid " + account().balance++));
+            assertCode("HF_ETRANSACTION", () -> STORE.once(id + "-second", grant -> "paid " + account().balance++));
             STORE.once(id + "-gateway", grant -> "charged");
             throw new IOException();
         }));

@@ -6,7 +6,6 @@ import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertSame;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
-import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import com.zaxxer.hikari.HikariDataSource;
 import holdfast.Codec;
@@ -23,14 +22,12 @@ import java.sql.SQLException;
 import java.time.Duration;
 import java.time.ZoneOffset;
 import java.util.List;
-import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.SingleConnectionDataSource;
 
 /** The form in which Holdfast runs the transaction, on a data source. */
@@ -297,17 +294,6 @@ class JdbcTransactionsTest extends Bank {
             assertCode("HF_ETRANSACTION",
                     () -> Jdbc.onceIn(connection, id, () -> transactions.once(id, Codec.TEXT, this::pay)));
         }
-    }
-
-    @Test
-    void theMarkOfAStoreWaitsForTheCommit() throws Exception {
-        assertThrows(IOException.class, () -> transactions.run(id + "-outer", transaction -> {
-            STORE.once(id, grant -> pay(transaction));
-            throw new IOException();
-        }));
-        transactions.run(id + "-outer", transaction -> STORE.once(id, grant -> pay(transaction)));
-        assertEquals("paid", STORE.once(id, grant -> "again"));
-        assertEquals(1, balance(id));
     }
 
     @Test

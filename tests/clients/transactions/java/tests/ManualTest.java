@@ -91,7 +91,7 @@ class ManualTest extends Bank {
             int balance = readBalance(tx.connection(), id) + cents;
             writeBalance(tx.connection(), id, balance);
             return balance;
-        }, Option.waitAtMost(Duration.ofSeconds(3)), Option.retries(2));
+        }, Option.waitAtMost(Duration.ofSeconds(3)));
     }
 
     static boolean book(Connection db, int room, LocalDate day, String guest) throws SQLException {
@@ -107,7 +107,7 @@ class ManualTest extends Bank {
             int balance = readBalance(tx.connection(), id) + cents;
             writeBalance(tx.connection(), id, balance);
             return "the new balance is " + balance;
-        }, Option.request((id + " " + cents).getBytes(UTF_8)), Option.keepForever());
+        }, Option.request((id + " " + cents).getBytes(UTF_8)));
     }
 
     String chargeDailyFee(String id) {

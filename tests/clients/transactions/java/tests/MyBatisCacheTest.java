@@ -94,6 +94,17 @@ class MyBatisCacheTest extends Bank {
     }
 
     @Test
+    void withoutTheBypassAJoinedTransactionIsRolledBack() {
+        Cached mapper = withStaleEntry();
+        assertCode("HF_ETRANSACTION", () -> library.inTransaction(() -> {
+            new SpringGuards(POOL).join(STORE, id);
+            library.write(id, mapper.balance(id) + 10);
+            return null;
+        }));
+        assertEquals(1, balance(id));
+    }
+
+    @Test
     void aBlockingCacheIsRefused() {
         MyBatisCacheBypass.install(library.factory);
         Blocking mapper = mapper(Blocking.class);

@@ -87,35 +87,16 @@ class OpenTransactionTest extends Bank {
         Callable<?> ignoreAnError = () -> assertThrows(DataAccessException.class, () -> bank.send("SELECT nothing"));
         assertCode("HF_ETRANSACTION",
                 () -> bank.inTransaction(() -> guards.onceIn(id, this::pay) + ignoreAnError.call()));
-        assertCode("HF_ETRANSACTION",
-                () -> bank.inTransaction(() -> STORE.once(id, grant -> pay()) + ignoreAnError.call()));
-        assertEquals("again", STORE.once(id, grant -> "again"));
     }
 
     @Test
-    void onceMarksWritesOnlyAfterTheirCommit() throws Exception {
-        rollBackAfter(() -> STORE.once(id, grant -> pay()));
-        bank.inTransaction(() -> {
-            STORE.once(id, grant -> pay());
-            assertEquals("paid", STORE.once(id, grant -> "again"));
-            assertCode("HF_MISMATCH", () -> STORE.once(id, grant -> "again", Option.request(new byte[1])));
-            return assertCode("HF_ETRANSACTION", () -> STORE.lock(id));
-        });
-        assertEquals("paid", STORE.once(id, grant -> "again"));
-        assertEquals(1, balance(id));
-    }
-
-    @Test
-    void onceForgetsWritesThatASavepointHasUndone() throws Exception {
-        TransactionTemplate nested = new TransactionTemplate(bank.manager());
-        nested.setPropagationBehavior(TransactionDefinition.PROPAGATION_NESTED);
-        bank.inTransaction(() -> {
-            var status = bank.manager().getTransaction(nested);
-            STORE.once(id, grant -> pay());
-            bank.manager().rollback(status);
-            return null;
-        });
+    void onceThatWritesFailsAndSoDoesItsTransaction() throws Exception {
+        assertCode("HF_ETRANSACTION", () -> bank.inTransaction(
+                () -> assertCode("HF_ETRANSACTION", () -> STORE.once(id, grant -> pay()))));
+        assertCode("HF_ETRANSACTION", () -> new JdbcTransactions(STORE, POOL).run(id + "-other",
+                tx -> assertCode("HF_ETRANSACTION", () -> STORE.once(id, grant -> pay(tx.connection())))));
         assertEquals("again", STORE.once(id, grant -> "again"));
+        assertEquals(0, balance(id));
     }
 
     @Test
@@ -185,8 +166,8 @@ class OpenTransactionTest extends Bank {
             }
         }
         bank.inTransaction(() -> {
-            bank.send(read);
             guards.join(STORE, id);
+            bank.send(read);
             guards.lockIn(id + "-other");
             return guards.onceIn(id + "-second", this::pay);
         });
@@ -196,10 +177,10 @@ class OpenTransactionTest extends Bank {
     @Test
     void onceNoticesWritesAfterAReadOfAnAriaTable() throws Exception {
         String read = readOfAria();
-        rollBackAfter(() -> {
+        assertCode("HF_ETRANSACTION", () -> bank.inTransaction(() -> {
             bank.send(read);
             return STORE.once(id, grant -> pay());
-        });
+        }));
         assertEquals("again", STORE.once(id, grant -> "again"));
     }
 

@@ -46,6 +46,7 @@ class BeansTest {
     void withoutAUrlItWarns(CapturedOutput output) {
         APPLICATION.run(context -> assertThat(output).doesNotContain(WARNING));
         APPLICATION.withPropertyValues("holdfast.url=")
+                .withBean(WithShedLock.class)
                 .run(context -> assertThat(output).contains(WARNING, "holdfast.url=spring.data.redis"));
     }
 
@@ -162,7 +163,7 @@ class BeansTest {
     void aMockedStoreStarts() {
         Support.applicationOn(new DriverManagerDataSource("jdbc:h2:mem:mock"))
                 .withBean(Store.class, () -> Mockito.mock(Store.class))
-                .withPropertyValues("holdfast.strict=true", "holdfast.guards.install=true")
+                .withPropertyValues("holdfast.guards.install=true")
                 .run(context -> {
                     Teller teller = context.getBean(Teller.class);
                     assertEquals("done", teller.withoutLock(() -> "done"));
@@ -172,7 +173,10 @@ class BeansTest {
 
     static class Basket {
         @Locked(key = "'product:' + #ids")
-        void joined(List<Integer> ids) {}
+        void joined(Object ids) {}
+
+        @Once(key = "'basket:' + #ids")
+        void once(List<Integer> ids) {}
 
         @Locked(key = "#ids.!['product:' + #this]")
         boolean locksEach(List<Integer> ids, Store store) {
@@ -181,13 +185,14 @@ class BeansTest {
     }
 
     @Test
-    void aKeyThatJoinsTextWithACollectionWarnsOnce(CapturedOutput output) {
+    void aLockThatJoinsTextWithACollectionIsRefused() {
         APPLICATION.withBean(Basket.class).run(context -> {
             Basket basket = context.getBean(Basket.class);
             assertTrue(basket.locksEach(List.of(1, 2), context.getBean(Store.class)));
-            for (int i = 0; i < 2; i++) basket.joined(List.of(i, 7));
+            assertThatThrownBy(() -> basket.joined(List.of(1, 2))).hasMessageContaining("with a collection");
+            basket.joined(1);
+            basket.once(List.of(1, 2));
         });
-        assertThat(output).containsOnlyOnce("with a collection").contains("Basket.joined()");
     }
 
     @Test

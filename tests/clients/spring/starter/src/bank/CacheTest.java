@@ -2,7 +2,6 @@
 package bank;
 
 import static bank.Support.APPLICATION;
-import static bank.Support.assertCode;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
@@ -151,7 +150,7 @@ class CacheTest {
     @Test
     void nothingIsPutAfterARollback() {
         Runnable decline = () -> TransactionAspectSupport.currentTransactionStatus().setRollbackOnly();
-        run(cache, context -> assertCode("HF_ETRANSACTION", () -> context.getBean(Wallets.class).put(decline)));
+        run(cache, context -> context.getBean(Wallets.class).put(decline));
         assertThat(changes).isEmpty();
     }
 

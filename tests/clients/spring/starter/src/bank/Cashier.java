@@ -49,6 +49,11 @@ class Cashier {
         return work.call();
     }
 
+    @Transactional(isolation = Isolation.READ_COMMITTED)
+    public Object atReadCommitted(Callable<?> work) throws Exception {
+        return work.call();
+    }
+
     @Transactional(propagation = Propagation.REQUIRES_NEW)
     public Object newTransaction(Callable<?> work) throws Exception {
         return work.call();

@@ -29,7 +29,7 @@ class Clerk {
 
     static ApplicationContextRunner withoutGuards(DataSource source) {
         return Support.APPLICATION
-                .withPropertyValues("holdfast.guards.enabled=false", "holdfast.strict=true")
+                .withPropertyValues("holdfast.guards.enabled=false")
                 .withUserConfiguration(Support.WithTransactions.class, Clerk.class)
                 .withBean(JdbcTransactionManager.class, () -> new JdbcTransactionManager(source));
     }

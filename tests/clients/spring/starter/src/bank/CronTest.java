@@ -11,17 +11,13 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
-import org.springframework.boot.test.system.CapturedOutput;
-import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.scheduling.annotation.EnableScheduling;
 import org.springframework.scheduling.annotation.Scheduled;
 
 /** A method whose periods come from its {@code @Scheduled}. */
-@ExtendWith(OutputCaptureExtension.class)
 class CronTest {
     private static final List<String> RUNS = new CopyOnWriteArrayList<>();
 
@@ -119,10 +115,10 @@ class CronTest {
             0 30 2 * * *       | daily       | 2h | false
             0 0 2,3 L * *      | month       | 0  | false
             """)
-    void swallowedTimesGetAWarning(String cron, String every, String offset, boolean warns, CapturedOutput output) {
-        int before = output.length();
-        application(cron, "job.every=" + every, "job.offset=" + offset, "holdfast.strict=true")
-                .run(context -> assertThat(context).hasNotFailed());
-        assertThat(output.toString().substring(before).contains("skips some of its scheduled times")).isEqualTo(warns);
+    void swallowedTimesStopTheStart(String cron, String every, String offset, boolean isRefused) {
+        application(cron, "job.every=" + every, "job.offset=" + offset).run(context -> {
+            if (isRefused) assertThat(context).getFailure().hasMessageContaining("skips some of its scheduled times");
+            else assertThat(context).hasNotFailed();
+        });
     }
 }

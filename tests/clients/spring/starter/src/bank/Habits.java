@@ -28,7 +28,7 @@ import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.util.function.ThrowingSupplier;
 
-/** A settlement in several wrong ways, for the tests with and without strict mode. */
+/** A settlement in several wrong ways. */
 @ExtendWith(OutputCaptureExtension.class)
 abstract class Habits {
     private static final int THREADS = 4;

@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -42,6 +43,7 @@ import org.springframework.retry.annotation.Retryable;
 import org.springframework.scheduling.TaskScheduler;
 import org.springframework.scheduling.annotation.EnableScheduling;
 import org.springframework.scheduling.annotation.Scheduled;
+import org.springframework.scheduling.support.ScheduledMethodRunnable;
 
 /** Several applications on one store. In each of them, the scheduler calls the job a single time, at the start. */
 class JobTest {
@@ -178,6 +180,25 @@ class JobTest {
         assertThrows(TimeoutException.class, () -> logAtReturn.get(500, TimeUnit.MILLISECONDS));
         finish.countDown();
         assertEquals(List.of("first", "second"), logAtReturn.get());
+    }
+
+    @Test
+    void anotherScheduledMethodWaitsForTheJobToo() throws Exception {
+        startFirst(JobTest::failure);
+        TakingOver bean = startSecond(TakingOver.class, () -> log.add("second")).getBean(TakingOver.class);
+        Callable<Object> caller = () -> {
+            bean.run();
+            return null;
+        };
+        FutureTask<Object> task = new FutureTask<>(caller);
+        Future<?> scheduled = Support.inBackground(() -> {
+            new ScheduledMethodRunnable(task, "run").run();
+            return task.get();
+        });
+        assertThrows(TimeoutException.class, () -> scheduled.get(500, TimeUnit.MILLISECONDS));
+        finish.countDown();
+        scheduled.get();
+        assertEquals(List.of("first", "second"), log);
     }
 
     @Test

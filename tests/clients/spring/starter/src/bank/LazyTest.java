@@ -103,7 +103,7 @@ class LazyTest {
     @Test
     void theAdaptersReportTheOutage(CapturedOutput output) {
         String[] ownRedis = {"holdfast.url=spring.data.redis", "spring.data.redis.url=" + url};
-        APPLICATION.withPropertyValues(LAZY, "holdfast.strict=true").withPropertyValues(ownRedis).run(context -> {
+        APPLICATION.withPropertyValues(LAZY).withPropertyValues(ownRedis).run(context -> {
             LockProvider provider = context.getBean(LockProvider.class);
             var task = new LockConfiguration(Instant.now(), "task", Duration.ofHours(1), Duration.ZERO);
             assertCode("HF_EUNREACHABLE", () -> provider.lock(task));
@@ -149,7 +149,7 @@ class LazyTest {
         @Once(key = "'guarded'", every = "1s")
         @Transactional
         public void guarded() {
-            plain();
+            PERIODS.add(Instant.parse(LockContext.current().period()));
         }
     }
 

@@ -38,7 +38,7 @@ import org.springframework.context.annotation.ScopedProxyMode;
 /** The annotations without a transaction, and their keys. */
 @SpringBootTest(
         classes = LockTest.Service.class,
-        properties = {"holdfast.url=memory:", "shop.wait=10ms"})
+        properties = {"holdfast.url=memory:", "shop.wait=10ms", "holdfast.check-self-calls=false"})
 @ImportAutoConfiguration({AopAutoConfiguration.class, HoldfastAutoConfiguration.class})
 class LockTest {
     record Order(Long id, Object customer) {}

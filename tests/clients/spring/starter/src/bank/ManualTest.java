@@ -34,10 +34,11 @@ import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.test.annotation.DirtiesContext;
 import org.springframework.test.context.TestPropertySource;
+import org.springframework.transaction.annotation.Isolation;
 import org.springframework.transaction.annotation.Transactional;
 
 /** The examples of docs/guide/spring.md and README.md, word for word, on H2. RecipeTest runs them on servers. */
-@TestPropertySource(properties = {"spring.datasource.url=jdbc:h2:mem:manual", "holdfast.strict=true"})
+@TestPropertySource(properties = "spring.datasource.url=jdbc:h2:mem:manual")
 @Import(ManualTest.Shop.class)
 @SpringBootTest(properties = {"holdfast.url=memory:", "holdfast.require-shared=false"})
 class ManualTest {
@@ -52,7 +53,7 @@ class ManualTest {
             System.out.println("one call at a time for order " + order);
         }
 
-        @Locked(key = "'account:' + #account", retries = 2)
+        @Locked(key = "'account:' + #account")
         @Transactional
         public void deposit(String account, int cents) {
             int balance = readBalance(account);
@@ -66,7 +67,7 @@ class ManualTest {
         }
 
         @TransactionLock(key = "'account:' + #account")
-        @Once(key = "'charge:' + #order", request = "#account + ' ' + #cents", keep = "forever")
+        @Once(key = "'charge:' + #order", request = "#account + ' ' + #cents")
         @Transactional
         public Receipt charge(String account, String order, int cents) {
             int balance = readBalance(account) - cents;
@@ -146,7 +147,7 @@ class ManualTest {
         @Autowired private JdbcTemplate jdbc;
         @Autowired private Shop shop;
 
-        @Transactional
+        @Transactional(isolation = Isolation.READ_COMMITTED)
         public void refund(long id) {
             Order order = readOrder(id);
             shop.credit(order.account(), order.cents());

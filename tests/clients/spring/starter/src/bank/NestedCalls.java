@@ -16,7 +16,7 @@ import java.util.concurrent.Callable;
 import org.junit.jupiter.api.Test;
 import org.springframework.boot.test.system.CapturedOutput;
 
-/** Annotated methods inside and after their caller's transaction. They behave alike with and without strict mode. */
+/** Annotated methods inside and after their caller's transaction.  */
 abstract class NestedCalls extends Habits {
     @Test
     void aTransactionMayReadBeforeItLocks() throws Exception {
@@ -130,17 +130,13 @@ abstract class NestedCalls extends Habits {
     }
 
     @Test
-    void aListenersLockWithoutANewTransactionWarnsOnce(CapturedOutput output) throws Exception {
+    void aListenersLockWithoutANewTransactionIsRefused() throws Exception {
         teller.withoutLock(() -> publish(() -> underLock(() -> teller.inNewTransaction(this::deposit))));
-        assertThat(output).doesNotContain("begins no new one");
-        Callable<?> listener = () -> {
-            store.asLock(id).lock();
-            teller.withoutLock(this::deposit);
-            store.asLock(id).unlock();
-            return null;
-        };
-        for (int i = 0; i < 2; i++) teller.withoutLock(() -> publish(listener));
-        assertThat(output).containsOnlyOnce("begins no new one");
+        teller.withoutLock(() -> afterCommit(() -> underLock(this::balance)));
+        Callable<?> late = () -> afterCommit(() -> underLock(() -> teller.withoutLock(this::deposit)));
+        assertThat(assertCode("HF_ETRANSACTION", () -> teller.withoutLock(late))).hasMessageContaining("REQUIRES_NEW");
+        assertEquals(1, balance());
+        assertFalse(store.asLock(id).isLocked());
     }
 
     @Test

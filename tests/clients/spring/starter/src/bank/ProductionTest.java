@@ -35,7 +35,7 @@ class ProductionTest {
 
     @EnableTransactionManagement
     static class Till {
-        @Once(key = "'charge'", keep = "forever")
+        @Once(key = "'charge'")
         @Transactional
         public void charge() {}
 

@@ -67,7 +67,7 @@ class ProofTest {
 
     /** Plays the scene with each join, and checks how many deposits it commits. */
     private static void check(int deposits, Scene scene) {
-        var application = Support.applicationOn(database).withPropertyValues("holdfast.strict=true");
+        var application = Support.applicationOn(database);
         application.withBean(Cashier.class).run(context -> {
             for (Join join : joinsOf(context)) {
                 int before = balanceIn(database);
@@ -128,7 +128,7 @@ class ProofTest {
     void aNestedTransactionMayCommitOrRollBackItsLock() {
         check(3, (cashier, join) -> {
             cashier.request(() -> cashier.nested(() -> join.run(() -> depositIn(database))));
-            cashier.request(() -> {
+            cashier.atReadCommitted(() -> {
                 depositIn(database);
                 assertThrows(ArithmeticException.class, () -> cashier.nested(() -> join.run(() -> {
                     throw new ArithmeticException(depositIn(database));

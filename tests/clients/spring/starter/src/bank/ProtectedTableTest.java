@@ -83,11 +83,11 @@ class ProtectedTableTest {
 
     @Test
     void anInnerCallMayWriteAndLeavesNoPermission() throws Exception {
-        assertThrows(IllegalStateException.class, () -> teller.locked("order" + id, () -> {
+        assertThrows(IllegalStateException.class, () -> teller.retryingAtReadCommitted("order" + id, () -> {
             throw new IllegalStateException(teller.locked(id, this::deposit));
         }));
         assertRefused(() -> teller.withoutLock(this::deposit));
-        teller.locked("order" + id, () -> teller.locked(id, this::deposit));
+        teller.retryingAtReadCommitted("order" + id, () -> teller.locked(id, this::deposit));
         assertThatThrownBy(() -> teller.withoutLock(this::deposit)).hasMessageContaining("holdfast LK012");
         assertEquals(1, balance());
     }
@@ -112,7 +112,7 @@ class ProtectedTableTest {
     @Test
     void bothKindsOfLockMayMeetInOneTransaction(@Autowired TransactionLocker locker) throws Exception {
         teller.locked("order" + id, () -> locker.lockIn(List.of(id), this::deposit));
-        locker.lockIn(List.of("order" + id), () -> teller.locked(id, this::deposit));
+        teller.atReadCommitted(() -> locker.lockIn(List.of("order" + id), () -> teller.locked(id, this::deposit)));
         teller.withoutLock(() -> teller.locked(id, () -> {
             locker.lockIn(id);
             return teller.withRetries(id, this::deposit);
@@ -139,20 +139,17 @@ class ProtectedTableTest {
     }
 
     @Test
-    void aLockAroundTheTransactionalMethodIsRefused() {
-        assertRefused(() -> teller.withoutTransaction(id, () -> teller.withoutLock(this::deposit)));
-    }
-
-    @Test
-    void aLockInsideTheTransactionIsRefused(@Autowired Store store) {
+    void aLockAroundOrInsideTheTransactionMayWrite(@Autowired Store store) throws Exception {
+        teller.withoutTransaction(id, () -> teller.withoutLock(this::deposit));
         Lock lock = store.asLock(id);
-        assertRefused(() -> teller.withoutLock(() -> {
+        teller.withoutLock(() -> {
             lock.lock();
             try {
                 return deposit();
             } finally {
                 lock.unlock();
             }
-        }));
+        });
+        assertEquals(2, balance());
     }
 }

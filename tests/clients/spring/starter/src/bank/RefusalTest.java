@@ -4,13 +4,13 @@ package bank;
 import static bank.Support.APPLICATION;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import holdfast.HoldfastException;
 import holdfast.spring.Locked;
 import holdfast.spring.Once;
 import jakarta.annotation.PostConstruct;
 import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
 import java.util.Arrays;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import javax.sql.DataSource;
@@ -103,10 +103,7 @@ class RefusalTest {
         WITH_TRANSACTIONS
                 .withPropertyValues("holdfast.url=" + Support.SHARED_STORE)
                 .withBean(Healthy.class)
-                .run(context -> {
-                    HoldfastException error = Support.assertCode("HF_ETRANSACTION", context.getBean(Healthy.class)::work);
-                    assertThat(error).hasMessageContainingAll("H2", "holdfast.url=memory:");
-                });
+                .run(context -> assertThat(context).getFailure().hasMessageContainingAll("H2", "holdfast.url=memory:"));
     }
 
     @Refused("it is private")
@@ -154,6 +151,12 @@ class RefusalTest {
     static class Misspelt {
         @Locked(key = "'order:' + #ordr")
         void work(long order) {}
+    }
+
+    @Refused("joins text with a collection")
+    static class JoinsAList {
+        @Locked(key = "'product:' + #ids")
+        void work(List<Integer> ids) {}
     }
 
     @Refused("single quotes")

@@ -97,7 +97,7 @@ class ResultTest {
 
     @Test
     void theApplicationChoosesWhatMayDiffer() {
-        application.withPropertyValues("holdfast.strict=true").withBean(Service.class).run(context -> {
+        application.withBean(Service.class).run(context -> {
             assertAnnotationsApply(context.getBean(Service.class));
             assertOtherDifferencesNeedTheOption(context.getBean(Service.class));
         });
@@ -131,7 +131,9 @@ class ResultTest {
         Page<String> page() {
             throw new AssertionError("the work has run");
         }
+    }
 
+    static class Wrapping {
         @Once(key = "'wrapped'")
         Result<Page<String>> wrapped() {
             return null;
@@ -139,12 +141,9 @@ class ResultTest {
     }
 
     @Test
-    void anUnreadableTypeIsReportedBeforeTheWork(CapturedOutput output) {
-        application.withBean(Unreadable.class).run(context -> {
-            assertThat(output).contains("page() can never read", "wrapped() can never read");
-            assertCode("HF_EINVALID", context.getBean(Unreadable.class)::page);
-        });
-        application.withPropertyValues("holdfast.strict=true").withBean(Unreadable.class)
+    void anUnreadableTypeIsReportedAtTheStart(CapturedOutput output) {
+        application.withBean(Unreadable.class)
                 .run(context -> assertThat(context).getFailure().hasMessageContaining("page() can never read"));
+        application.withBean(Wrapping.class).run(context -> assertThat(output).contains("wrapped() can never read"));
     }
 }

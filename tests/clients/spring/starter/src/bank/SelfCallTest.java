@@ -8,20 +8,17 @@ import holdfast.spring.Locked;
 import holdfast.spring.Once;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.ExtendWith;
 import org.springframework.beans.factory.annotation.Autowired;
-import org.springframework.boot.test.system.CapturedOutput;
-import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.annotation.Lazy;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.transaction.annotation.Transactional;
 import org.springframework.transaction.support.TransactionTemplate;
 
 /** Which calls inside a bean are mistakes. */
-@ExtendWith(OutputCaptureExtension.class)
 class SelfCallTest {
     record Order(Long account) {}
 
@@ -221,35 +218,36 @@ class SelfCallTest {
     }
 
     @Test
-    void onlyTheWrongCallsAreReported(CapturedOutput output) {
-        assertThat(reportedIn(Service.class, output))
+    void onlyTheWrongCallsAreReported() {
+        assertThat(reportedIn(Service.class))
                 .containsExactlyInAnyOrder(
                         "wrongInTemplate", "wrongAccount", "wrongBesideProxy", "wrongReference", "wrongInInnerClass");
     }
 
     @Test
-    void theBeanIsKnownUnderOtherNames(CapturedOutput output) {
-        assertThat(reportedIn(Aliases.class, output))
+    void theBeanIsKnownUnderOtherNames() {
+        assertThat(reportedIn(Aliases.class))
                 .containsExactlyInAnyOrder("wrongInHelper", "wrongField", "wrongStaticField");
     }
 
     @Test
-    void aLockCoversOnlyItsThread(CapturedOutput output) {
-        assertThat(reportedIn(Threads.class, output))
+    void aLockCoversOnlyItsThread() {
+        assertThat(reportedIn(Threads.class))
                 .containsExactlyInAnyOrder("wrongAsync", "wrongParallel", "wrongStored");
     }
 
     @Test
-    void theCallerMustGiveTheTransactionAndTheMark(CapturedOutput output) {
-        assertThat(reportedIn(Transactions.class, output))
+    void theCallerMustGiveTheTransactionAndTheMark() {
+        assertThat(reportedIn(Transactions.class))
                 .containsExactlyInAnyOrder("wrongGuarded", "wrongPlain", "wrongMark", "wrongTwice", "wrongLoop");
     }
 
-    private static List<String> reportedIn(Class<?> bean, CapturedOutput output) {
+    private static List<String> reportedIn(Class<?> bean) {
+        AtomicReference<String> refusal = new AtomicReference<>();
         applicationOn(new DriverManagerDataSource(System.getenv("SPRING_DATASOURCE_URL")))
                 .withBean(bean)
-                .run(context -> assertThat(context).hasNotFailed());
+                .run(context -> refusal.set(context.getStartupFailure().getMessage()));
         Pattern caller = Pattern.compile("(\\w+)(\\$\\d+)?\\(\\) calls ");
-        return caller.matcher(output.getAll()).results().map(each -> each.group(1)).toList();
+        return caller.matcher(refusal.get()).results().map(each -> each.group(1)).toList();
     }
 }

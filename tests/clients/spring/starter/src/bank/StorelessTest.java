@@ -82,7 +82,7 @@ class StorelessTest {
 
     private static ApplicationContextRunner application(DataSource database, Class<?>... beans) {
         return Support.APPLICATION
-                .withPropertyValues("holdfast.url=", "holdfast.strict=true", "holdfast.guards.take-over=0")
+                .withPropertyValues("holdfast.url=", "holdfast.guards.take-over=0")
                 .withUserConfiguration(Support.WithTransactions.class)
                 .withUserConfiguration(beans)
                 .withBean(JdbcTransactionManager.class, () -> new JdbcTransactionManager(database));
@@ -149,8 +149,10 @@ class StorelessTest {
                 undone.run();
                 return deposit();
             };
-            cashier.request(work);
-            cashier.once(newName(), newName(), work);
+            cashier.atReadCommitted(work);
+            Callable<?> once = () -> cashier.once(newName(), newName(), work);
+            if (isOfStore) cashier.atReadCommitted(once);
+            else once.call();
             assertEquals(before + 4, balanceIn(DATABASE));
         });
     }
@@ -412,14 +414,5 @@ class StorelessTest {
                 SelfCall.class, "@TransactionLock has no effect");
         reasons.forEach((bean, reason) -> application(DATABASE, bean)
                 .run(context -> assertThat(context).getFailure().hasStackTraceContaining(reason)));
-    }
-
-    @Test
-    void aMissingRoutineNamesTheRemedy() {
-        Support.applicationOn(Support.newDatabase()).withUserConfiguration(Cashier.class).run(context -> {
-            Cashier cashier = context.getBean(Cashier.class);
-            assertThat(assertCode("HF_ETRANSACTION", () -> cashier.locked(WALLET, () -> "ran")))
-                    .hasMessageContainingAll("holdfast.guards.install=true", "holdfast schema --guards");
-        });
     }
 }

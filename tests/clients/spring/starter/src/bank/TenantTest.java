@@ -20,8 +20,6 @@ import java.util.concurrent.Callable;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.LazyConnectionDataSourceProxy;
@@ -64,25 +62,24 @@ class TenantTest {
         return forB(() -> depositIn(routing));
     }
 
-    @ParameterizedTest
-    @ValueSource(booleans = {false, true})
-    void aDepositReachesItsTenantOrIsRefused(boolean isStrict) {
-        application.withPropertyValues("holdfast.strict=" + isStrict).run(context -> {
+    @Test
+    void aDepositReachesItsTenantOrIsRefused() {
+        application.run(context -> {
             Teller teller = context.getBean(Teller.class);
             int before = balanceIn(B);
             teller.withoutLock(this::depositForB);
             ThreadLock around = context.getBean(Store.class).asLock(id);
             around.lock();
-            teller.withoutLock(this::depositForB);
+            assertCode("HF_ETRANSACTION", () -> teller.atReadCommitted(this::depositForB));
+            forB(() -> teller.withoutLock(() -> depositIn(routing)));
             around.unlock();
             forB(() -> teller.locked(id, () -> depositIn(routing)));
             assertCode("HF_ETRANSACTION", () -> teller.locked(id, this::depositForB));
-            assertCode("HF_ETRANSACTION", () -> teller.once(id, () -> teller.locked("inner" + id, this::depositForB)));
+            Callable<String> inner = () -> teller.locked("inner" + id, this::depositForB);
+            assertCode("HF_ETRANSACTION", () -> teller.retryingAtReadCommitted(id, inner));
             assertCode("HF_ETRANSACTION", () -> teller.locked(id, () -> assertThatThrownBy(this::depositForB)));
-            if (isStrict) {
-                Callable<String> transaction = () -> teller.withoutLock(this::depositForB);
-                assertCode("HF_ETRANSACTION", () -> teller.withoutTransaction(id, transaction));
-            }
+            Callable<String> transaction = () -> teller.withoutLock(this::depositForB);
+            assertCode("HF_ETRANSACTION", () -> teller.withoutTransaction(id, transaction));
             assertEquals(List.of(0, before + 3), List.of(balanceIn(A), balanceIn(B)));
         });
     }
@@ -107,12 +104,16 @@ class TenantTest {
     }
 
     @Test
-    void eachTenantIsPruned() {
-        application.withPropertyValues("holdfast.guards.prune-interval=100ms").run(context -> {
-            forB(() -> context.getBean(Teller.class).once(id, () -> "done"));
+    void ordinaryCallsPruneTheirTenant() {
+        application.run(context -> {
+            Teller teller = context.getBean(Teller.class);
+            forB(() -> teller.once(id, () -> "done"));
             JdbcTemplate jdbc = new JdbcTemplate(B);
             assertEquals(1, jdbc.update("UPDATE holdfast_done SET expires_at = '2001-01-01'"));
-            await(() -> jdbc.queryForList("SELECT 1 FROM holdfast_done").isEmpty());
+            await(() -> {
+                forB(() -> teller.once(Support.newName(), () -> "done"));
+                return jdbc.queryForList("SELECT 1 FROM holdfast_done WHERE expires_at < '2002-01-01'").isEmpty();
+            });
         });
     }
 

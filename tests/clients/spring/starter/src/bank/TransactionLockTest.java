@@ -51,7 +51,6 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
         classes = {Bank.class, Cashier.class, TransactionLockTest.Service.class},
         properties = {
             "holdfast.url=memory:",
-            "holdfast.strict=true",
             "holdfast.prefix=shop/",
             "holdfast.guards.install=true",
             "holdfast.guards.take-over=30s",

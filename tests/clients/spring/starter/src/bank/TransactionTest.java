@@ -45,7 +45,6 @@ import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.test.context.SpringBootTest;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.ConnectionHolder;
-import org.springframework.transaction.interceptor.TransactionAspectSupport;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
@@ -229,15 +228,6 @@ class TransactionTest {
     }
 
     @Test
-    void aRollbackOnlyMarkIsNoSuccess() {
-        assertCode("HF_ETRANSACTION", () -> teller.once(id, () -> {
-            TransactionAspectSupport.currentTransactionStatus().setRollbackOnly();
-            return deposit();
-        }));
-        assertEquals(0, balance());
-    }
-
-    @Test
     void aConflictIsRetried() throws Exception {
         assumeGuards();
         assertEquals("balance 1", teller.withRetries(id, () -> {
@@ -330,12 +320,12 @@ class TransactionTest {
 
     @Test
     void anInnerCallKeepsItsLockUntilTheOuterCommit() throws Exception {
-        teller.locked("order" + id, () -> {
+        teller.retryingAtReadCommitted("order" + id, () -> {
             teller.locked(id, this::deposit);
             teller.withoutTransaction(id, this::deposit);
             return assertThat(store.asLock(id).isLocked()).isTrue();
         });
-        assertThrows(IllegalStateException.class, () -> teller.once("order" + id, () -> {
+        assertThrows(IllegalStateException.class, () -> teller.retryingAtReadCommitted("order" + id, () -> {
             throw new IllegalStateException(teller.locked(id, this::deposit));
         }));
         assertEquals(2, balance());

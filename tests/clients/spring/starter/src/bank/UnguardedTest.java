@@ -95,11 +95,7 @@ class UnguardedTest {
 
     @Test
     void aMissingRoutineNamesTheSetting() {
-        application.withPropertyValues("holdfast.guards.enabled=true").run(context -> {
-            Clerk clerk = context.getBean(Clerk.class);
-            Callable<Integer> call = () -> clerk.locked(id, this::deposit);
-            assertThatThrownBy(call::call).hasMessageContaining(SETTING);
-            assertThatThrownBy(() -> clerk.request(call)).hasMessageContaining(SETTING);
-        });
+        application.withPropertyValues("holdfast.guards.enabled=true")
+                .run(context -> assertThat(context).getFailure().hasMessageContaining(SETTING));
     }
 }

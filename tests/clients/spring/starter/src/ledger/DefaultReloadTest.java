@@ -12,7 +12,7 @@ import ledger.Model.Purchase;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Without holdfast.check-versions, a lock reads all entities again, in strict mode too. */
+/** Without holdfast.check-versions, a lock reads all entities again. */
 @Tag("slow")
 class DefaultReloadTest extends Scenes {
     @Override

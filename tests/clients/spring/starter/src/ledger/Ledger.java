@@ -49,7 +49,6 @@ final class Ledger implements AutoCloseable {
                 .web(WebApplicationType.NONE)
                 .properties(
                         "holdfast.url=memory:",
-                        "holdfast.strict=true",
                         "holdfast.guards.install=true",
                         "holdfast.guards.take-over=30s",
                         "spring.datasource.hikari.transaction-isolation=TRANSACTION_READ_COMMITTED",

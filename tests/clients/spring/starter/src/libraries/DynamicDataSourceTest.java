@@ -29,22 +29,15 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.atomic.AtomicBoolean;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.ExtendWith;
-import org.junit.jupiter.api.extension.RegisterExtension;
 import org.springframework.aop.Advisor;
 import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
-import org.springframework.boot.test.system.CapturedOutput;
-import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.LazyConnectionDataSourceProxy;
 import org.springframework.transaction.support.TransactionSynchronization;
 
 /** The router and the transactions of dynamic-datasource. */
-@ExtendWith(OutputCaptureExtension.class)
 class DynamicDataSourceTest {
-    @RegisterExtension
-    final ClientLog log = new ClientLog();
 
     private final String id = Support.newName();
     private final DataSource master = newTenant();
@@ -63,34 +56,42 @@ class DynamicDataSourceTest {
             return balanceIn(router);
         }
 
-        @Locked(key = "#key")
-        @Once(key = "#key")
-        @DSTransactional
-        public String once(String key, Callable<String> work) throws Exception {
-            return work.call();
-        }
-
         @DSTransactional
         public String withoutLock(Callable<String> work) throws Exception {
             return work.call();
         }
     }
 
+    static class Unguarded {
+        @Locked(key = "#key")
+        @Once(key = "#key")
+        @DSTransactional
+        public String once(String key, Callable<String> work) throws Exception {
+            return work.call();
+        }
+    }
+
     private ApplicationContextRunner application(DataSource dataSource) {
+        return withAdvice(applicationOn(dataSource))
+                .withPropertyValues("holdfast.guards.install=true", "holdfast.guards.targets=master,other")
+                .withBean(Service.class);
+    }
+
+    private ApplicationContextRunner withAdvice(ApplicationContextRunner application) {
         router.addDataSource("master", master);
         router.addDataSource("other", other);
         var advice = new DynamicLocalTransactionInterceptor(true);
         var advisor = new DynamicDataSourceAnnotationAdvisor(advice, DSTransactional.class);
-        return applicationOn(dataSource)
-                .withPropertyValues("holdfast.guards.install=true", "holdfast.guards.targets=master,other")
-                .withBean(Advisor.class, () -> advisor, bean -> bean.setRole(BeanDefinition.ROLE_INFRASTRUCTURE))
-                .withBean(Service.class);
+        return application.withBean(
+                Advisor.class, () -> advisor, bean -> bean.setRole(BeanDefinition.ROLE_INFRASTRUCTURE));
     }
 
     @Test
-    void theLockAndTheMarkLieOutsideItsTransaction() {
-        application(router).run(context -> {
-            Service service = context.getBean(Service.class);
+    void theLockAndTheMarkLieOutsideItsTransactionIfTheGuardsAreOff() {
+        var unguarded = withAdvice(Support.APPLICATION).withBean(Unguarded.class);
+        unguarded.run(context -> assertThat(context).getFailure().hasMessageContaining("can have no guard"));
+        unguarded.withPropertyValues("holdfast.guards.enabled=false").run(context -> {
+            Unguarded service = context.getBean(Unguarded.class);
             AtomicBoolean wasLocked = new AtomicBoolean();
             service.once(id, () -> {
                 TransactionContext.registerSynchronization(new TransactionSynchronization() {
@@ -109,7 +110,7 @@ class DynamicDataSourceTest {
 
     @Test
     void aTransactionLockJoinsItsTransactionAndLeavesNoPermission() {
-        application(router).withPropertyValues("holdfast.strict=true").withBean(Cashier.class).run(context -> {
+        application(router).withBean(Cashier.class).run(context -> {
             Service service = context.getBean(Service.class);
             Cashier cashier = context.getBean(Cashier.class);
             Support.protect(new JdbcTemplate(master), "wallet", "CONCAT('wallet:', ROW.id)");
@@ -147,21 +148,20 @@ class DynamicDataSourceTest {
     }
 
     @Test
-    void aCallInsideItsTransactionIsReported(CapturedOutput output) {
+    void aCallInsideItsTransactionIsRefused() {
         application(router).run(context -> {
             Service service = context.getBean(Service.class);
             Teller teller = context.getBean(Teller.class);
             assertCode("HF_ETRANSACTION", () -> service.withoutLock(() -> teller.once(id, () -> depositIn(router))));
-            service.withoutLock(() -> teller.withoutTransaction(id, () -> depositIn(router)));
-            assertThat(output).containsOnlyOnce("withoutTransaction() was called inside @DSTransactional");
-            assertEquals(1, balanceIn(master));
+            Callable<String> plain = () -> teller.withoutTransaction(id, () -> depositIn(router));
+            assertCode("HF_ETRANSACTION", () -> service.withoutLock(plain));
+            assertEquals(0, balanceIn(master));
         });
     }
 
     @Test
-    void aPlainLockInsideItsTransactionWarnsOnce() {
-        String warning = "locks inside @DSTransactional";
-        application(router).withPropertyValues("holdfast.strict=true").run(context -> {
+    void aPlainLockInsideItsTransactionIsRefused() {
+        application(router).run(context -> {
             Service service = context.getBean(Service.class);
             Store store = context.getBean(Store.class);
             Callable<String> work = () -> {
@@ -170,23 +170,9 @@ class DynamicDataSourceTest {
                 return "";
             };
             context.getBean(Teller.class).withoutTransaction(id, () -> service.withoutLock(work));
-            assertEquals(0, log.count(warning));
-            for (int i = 0; i < 2; i++) service.withoutLock(work);
-            assertEquals(1, log.count(warning));
-            service.withoutLock(() -> {
-                store.lock(id).close();
-                return "";
-            });
-            assertEquals(2, log.count(warning));
-        });
-    }
-
-    @Test
-    void strictModeMarksNothingInsideItsTransaction() {
-        application(router).withPropertyValues("holdfast.strict=true").run(context -> {
-            Service service = context.getBean(Service.class);
-            assertCode("HF_ETRANSACTION", () -> service.withoutLock(() -> service.once(id, () -> "undone")));
-            assertEquals("paid", service.once(id, () -> depositIn(router)));
+            assertCode("HF_ETRANSACTION", () -> service.withoutLock(work));
+            assertCode("HF_ETRANSACTION", () -> service.withoutLock(() -> store.lock(id).period()));
+            assertThat(store.holders(id)).isEmpty();
         });
     }
 

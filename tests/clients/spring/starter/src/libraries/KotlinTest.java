@@ -4,27 +4,26 @@ package bank;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import holdfast.spring.Locked;
+import java.util.List;
 import kotlin.Metadata;
 import kotlin.coroutines.Continuation;
 import kotlin.sequences.Sequence;
 import kotlinx.coroutines.Job;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.ExtendWith;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
-import org.springframework.boot.test.system.CapturedOutput;
-import org.springframework.boot.test.system.OutputCaptureExtension;
 
 /** These beans have the signatures that Kotlin's compiler makes. */
-@ExtendWith(OutputCaptureExtension.class)
 class KotlinTest {
-    private final ApplicationContextRunner application = Support.APPLICATION.withPropertyValues("holdfast.strict=true");
+    private final ApplicationContextRunner application = Support.APPLICATION;
 
     static class Deferring {
         @Locked(key = "'wallet'")
         public Job launch() {
             return null;
         }
+    }
 
+    static class Listing {
         @Locked(key = "'wallet'")
         public Sequence<String> list() {
             return null;
@@ -50,9 +49,11 @@ class KotlinTest {
     }
 
     @Test
-    void aDeferredResultWarns(CapturedOutput output) {
-        application.withBean(Deferring.class).run(context -> assertThat(context).hasNotFailed());
-        assertThat(output).contains("launch() returns a Job", "list() returns a Sequence").doesNotContain("has both");
+    void aDeferredResultIsRefused() {
+        for (Class<?> bean : List.of(Deferring.class, Listing.class)) {
+            application.withBean(bean)
+                    .run(context -> assertThat(context).getFailure().hasMessageContaining("after the release"));
+        }
     }
 
     @Test
@@ -62,8 +63,9 @@ class KotlinTest {
     }
 
     @Test
-    void aSuspendFunctionBesideALockWarns(CapturedOutput output) {
-        application.withBean(Mixed.class, Mixed::new).run(context -> assertThat(context).hasNotFailed());
-        assertThat(output).containsOnlyOnce("Mixed has both coroutines");
+    void aSuspendFunctionBesideALockNeedsTheSwitch() {
+        var mixed = application.withBean(Mixed.class, Mixed::new);
+        mixed.run(context -> assertThat(context).getFailure().hasMessageContaining("Mixed has both coroutines"));
+        mixed.withPropertyValues("holdfast.check-self-calls=false").run(context -> assertThat(context).hasNotFailed());
     }
 }

@@ -5,42 +5,40 @@ import static bank.Support.balanceIn;
 import static bank.Support.depositIn;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import holdfast.Jdbc;
 import holdfast.SpringGuards;
+import java.util.List;
+import java.util.concurrent.Callable;
 import javax.sql.DataSource;
 import org.apache.seata.core.context.RootContext;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** The test binds a global transaction as Seata does in a service that another one calls. */
 class SeataTest {
-    private static final String WARNING = "inside a global transaction of Seata";
-
-    @RegisterExtension
-    final ClientLog log = new ClientLog();
 
     private final DataSource source = Support.newTenant();
 
-    private void markInThreeWays(Teller teller) throws Exception {
-        teller.once(Support.newName(), () -> depositIn(source));
-        teller.onceInStore(Support.newName(), () -> depositIn(source));
-        teller.withoutLock(() -> new SpringGuards(source).onceIn(Support.newName(), () -> depositIn(source)));
+    private List<Callable<String>> marks(Teller teller) {
+        Jdbc.Work<RuntimeException> work = () -> depositIn(source);
+        return List.of(
+                () -> teller.once(Support.newName(), work::run),
+                () -> teller.onceInStore(Support.newName(), work::run),
+                () -> teller.withoutLock(() -> new SpringGuards(source).onceIn(Support.newName(), work)));
     }
 
     @Test
-    void eachPlaceWithAMarkWarnsOnce() {
+    void eachMarkIsRefusedInAGlobalTransaction() {
         Support.applicationOn(source).withPropertyValues("holdfast.guards.install=true").run(context -> {
             Teller teller = context.getBean(Teller.class);
-            markInThreeWays(teller);
+            for (Callable<String> mark : marks(teller)) mark.call();
             RootContext.bind("global");
             try {
                 teller.locked("wallet", () -> depositIn(source));
-                assertEquals(0, log.count(WARNING));
-                for (int i = 0; i < 2; i++) markInThreeWays(teller);
+                for (Callable<String> mark : marks(teller)) Support.assertCode("HF_ETRANSACTION", mark::call);
             } finally {
                 RootContext.unbind();
             }
         });
-        assertEquals(3, log.count(WARNING));
-        assertEquals(10, balanceIn(source));
+        assertEquals(4, balanceIn(source));
     }
 }

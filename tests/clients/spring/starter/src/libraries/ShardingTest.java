@@ -7,14 +7,13 @@ import static bank.Support.balanceIn;
 import static bank.Support.depositIn;
 import static bank.Support.newTenant;
 import static java.nio.charset.StandardCharsets.UTF_8;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import holdfast.Grant;
 import holdfast.JdbcTransactions;
 import holdfast.Store;
 import holdfast.ThreadLock;
-import java.util.concurrent.Callable;
 import javax.sql.DataSource;
 import org.apache.shardingsphere.driver.api.yaml.YamlShardingSphereDataSourceFactory;
 import org.junit.jupiter.api.Test;
@@ -44,11 +43,9 @@ class ShardingTest {
     @Test
     void twoShardsAreRefused() throws Exception {
         DataSource source = sharded(first, second);
-        applicationOn(source).run(context -> {
-            assertThatThrownBy(() -> context.getBean(Teller.class).once(id, () -> depositIn(source)))
-                    .hasMessageContainingAll("several databases", "holdfast.guards.enabled=false");
-            assertEquals(0, balanceIn(first) + balanceIn(second));
-        });
+        applicationOn(source).run(context -> assertThat(context)
+                .getFailure()
+                .hasMessageContainingAll("several databases", "holdfast.guards.enabled=false"));
     }
 
     @Test
@@ -65,12 +62,8 @@ class ShardingTest {
     @Test
     void aTransactionLockNeedsOneDatabase() throws Exception {
         DataSource two = sharded(first, second);
-        applicationOn(two).withBean(Cashier.class).run(context -> {
-            Cashier cashier = context.getBean(Cashier.class);
-            Callable<?> deposit = () -> cashier.locked(id, () -> depositIn(two));
-            assertThatThrownBy(deposit::call).hasMessageContaining("several databases");
-            assertThatThrownBy(() -> cashier.request(deposit)).hasMessageContaining("several databases");
-        });
+        applicationOn(two).withBean(Cashier.class)
+                .run(context -> assertThat(context).getFailure().hasMessageContaining("several databases"));
         DataSource one = sharded(first);
         applicationOn(one).withBean(Cashier.class).run(context -> {
             Cashier cashier = context.getBean(Cashier.class);
@@ -91,16 +84,16 @@ class ShardingTest {
     @Test
     void aGuardJoinsATransaction() throws Exception {
         DataSource source = sharded(first);
-        applicationOn(source).withPropertyValues("holdfast.strict=true").run(context -> {
+        applicationOn(source).run(context -> {
             Teller teller = context.getBean(Teller.class);
             teller.withoutLock(() -> teller.locked(id, () -> depositIn(source)));
             ThreadLock lock = context.getBean(Store.class).asLock(id);
             lock.lock();
             teller.withoutLock(() -> depositIn(source));
             new JdbcTemplate(first).execute("ALTER FUNCTION holdfast_join RENAME TO missing");
-            teller.withoutLock(() -> depositIn(source));
+            assertCode("HF_ETRANSACTION", () -> teller.withoutLock(() -> depositIn(source)));
             lock.unlock();
-            assertEquals(3, balanceIn(first));
+            assertEquals(2, balanceIn(first));
         });
     }
 

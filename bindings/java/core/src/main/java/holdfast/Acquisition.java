@@ -18,6 +18,10 @@ final class Acquisition {
     Acquisition(Agents agents, String op, Collection<String> names, Map<String, Object> options) {
         this.agents = agents;
         this.names = List.copyOf(names);
+        this.names.forEach(Names::check);
+        if (names.size() > Names.COUNT_MAX) {
+            throw HoldfastException.of("HF_EINVALID", "a call takes at most 1,000 names, not " + names.size());
+        }
         request = new HashMap<>(options);
         request.put("op", op);
         request.put("names", this.names);
@@ -99,6 +103,9 @@ final class Acquisition {
     private Grant attempt(Agent agent) throws InterruptedException {
         boolean isPeriodic = request.get("op").equals("once") && request.containsKey("every");
         if (isPeriodic) request.put("age", called.elapsed());
+        if (request.containsKey(Option.REQUEST) && lacksDigests(agent.ready.join())) {
+            throw HoldfastException.of("HF_EAGENT", "the agent is too old; install the agent of this client's release");
+        }
         Lease lease = agent.acquire(request);
         try {
             return new Grant(agent, lease, names, Agents.await(lease.reply), refresh);
@@ -106,6 +113,10 @@ final class Acquisition {
             agent.release(lease);
             throw e;
         }
+    }
+
+    private static boolean lacksDigests(Reply greeting) {
+        return greeting.is("HF_OK") && !greeting.list("features").contains(Option.REQUEST);
     }
 
     /** Returns the outcome of an attempt, and releases a grant that cannot be handed to the caller. */

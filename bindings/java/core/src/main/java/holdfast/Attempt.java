@@ -33,6 +33,7 @@ final class Attempt<X extends Transaction, T> {
     /** Null until the wait for transaction locks begins. */
     private PrefixWait lockInWait;
 
+    private boolean hasTakenOver;
     private boolean hasReachedCommit;
 
     /** The codec is null for a call without a key. */
@@ -53,6 +54,7 @@ final class Attempt<X extends Transaction, T> {
             return result;
         } catch (Throwable error) {
             if (lockInWait != null) lockInWait.end(error instanceof HoldfastException.Busy);
+            if (error instanceof HoldfastException.Stale) locks.grants.forEach(grant -> grant.wasRefused = true);
             countFailure(error);
             throw error;
         }
@@ -124,6 +126,7 @@ final class Attempt<X extends Transaction, T> {
                 return terms.isGuarded() ? openScope() : null;
             } catch (HoldfastException.Retry e) {
                 if (!mayReopen(reopenings)) throw e;
+                hasTakenOver = TakeOver.isReportedIn(e);
             }
         }
     }
@@ -146,7 +149,8 @@ final class Attempt<X extends Transaction, T> {
 
     /** Above READ COMMITTED, PostgreSQL refuses the waiter for a transaction lock after each holder's commit. */
     private boolean mayReopen(int reopenings) {
-        return lockIn == null ? reopenings < REOPENINGS : reopenings == 0 || lockIn.left() > 0;
+        if (reopenings == 0) return true;
+        return lockIn == null ? reopenings < REOPENINGS && terms.databaseWait() > 0 : lockIn.left() > 0;
     }
 
     private byte[] openScope() {
@@ -173,7 +177,8 @@ final class Attempt<X extends Transaction, T> {
     private byte[] guard(List<String> stamps) {
         List<String> names = terms.namesToTake();
         if (names.isEmpty() && terms.mark != null) names.add(terms.mark.key());
-        return new TakeOver(tally, names).watchAndGet(rows.database, () -> scope.open(stamps, terms.databaseWait()));
+        long wait = Math.max(terms.databaseWait(), hasTakenOver ? TakeOver.PATIENCE : 0);
+        return new TakeOver(tally, names).watchAndGet(rows.database, () -> scope.open(stamps, wait));
     }
 
     /** A scope needs a stamp or a key. If suspended transactions have all the guards, it gets a key that expires. */
@@ -189,9 +194,9 @@ final class Attempt<X extends Transaction, T> {
 
     private <E extends Exception> T workAndCommit(Transactions.Work<X, T, E> work) throws E {
         if (rows != null) rows.atEnd(turn::close); // listeners after the commit must not delay the next call
+        Lease.Moment began = Lease.Moment.now();
         try {
             transaction.prepare();
-            Lease.Moment began = Lease.Moment.now();
             T result = work.run(transaction);
             if (terms.mark != null) Interrupts.requireNone(terms.mark.key());
             if (locks.hasShownLoss()) {
@@ -203,6 +208,7 @@ final class Attempt<X extends Transaction, T> {
             locks.complete(encoded.stored());
             return encoded.result();
         } catch (Throwable error) {
+            terms.postponeLimit(began.elapsed());
             if (rows != null) rows.permission.revoke(error);
             transaction.rollBack(error);
             if (isCommitted()) throw error;

@@ -7,6 +7,7 @@ import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.SQLWarning;
 import java.sql.Statement;
+import java.util.Map;
 import java.util.Objects;
 import java.util.function.Consumer;
 
@@ -15,6 +16,8 @@ final class Database {
     /** How long a statement waits for another transaction by default, in milliseconds. */
     static final long WAIT = 10_000;
 
+    /** A wait of a hundred years stands for one without a limit. */
+    private static final long ENDLESS = 36_500 * 86_400_000L;
     /** How long a statement that waits for no other transaction may take, in milliseconds. */
     private static final int ANSWER_TIMEOUT = 10_000;
 
@@ -60,6 +63,16 @@ final class Database {
         Database database = new Database(connection);
         Shards.requireOne(connection);
         return database;
+    }
+
+    /** Returns the end of a call's waits, or null if it has no limit. */
+    static Deadline limitOf(Map<String, Object> options) {
+        return options.get("wait") instanceof Long wait && wait < ENDLESS ? Deadline.in(wait) : null;
+    }
+
+    /** Returns how long a call may wait in the database, in milliseconds. */
+    static long waitOf(Map<String, Object> options) {
+        return options.get("wait") instanceof Long wait && wait < ENDLESS ? wait : WAIT;
     }
 
     /** Returns the name of the database, which the drivers know without a round trip. */

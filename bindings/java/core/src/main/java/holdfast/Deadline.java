@@ -13,4 +13,9 @@ record Deadline(Moment from, long millis) {
     long left() {
         return millis - from.elapsed();
     }
+
+    /** Like {@link #left}, but 0 after the deadline. */
+    long rest() {
+        return Math.max(left(), 0);
+    }
 }

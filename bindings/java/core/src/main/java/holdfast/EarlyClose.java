@@ -6,8 +6,9 @@ package holdfast;
  * belongs to no thread and is not re-entrant, so the transaction cannot guard and keep it like a {@link ThreadLock}.
  */
 final class EarlyClose {
-    static final String PROBLEM = " closes a Grant before its transaction commits, which can lose updates; put @Locked "
-            + "with all its names on the @Transactional method, or use SpringGuards.join";
+    private static final String PROBLEM =
+            " closes a Grant before its transaction commits, which can lose updates; put @Locked "
+                    + "with all its names on the @Transactional method, or use SpringGuards.join";
 
     private WriteWatch writes;
 

@@ -18,7 +18,8 @@ interface Framework {
         /** Takes the lock, in place of {@link ThreadLock#take}. */
         void lock(ThreadLock lock, Map<String, Object> request) throws InterruptedException;
 
-        void beforeUnlock(ThreadLock lock);
+        /** Returns an error for the caller, who gets it after the unlock, or null. */
+        RuntimeException beforeUnlock(ThreadLock lock);
 
         /** Tells whether {@link #lock} has thrown this failure, which may be null, so that no unlock is due. */
         boolean hasRefused(RuntimeException failure);
@@ -34,9 +35,6 @@ interface Framework {
 
         /** Makes sure that a mark on this connection commits only together with its work. */
         void prepareMark(Connection connection);
-
-        /** Makes the commit fail with this refusal. */
-        void failCommit(RuntimeException refusal);
 
         /** Makes the commit fail, because the work of this key has failed. */
         void failCommit(String key, Throwable reason);

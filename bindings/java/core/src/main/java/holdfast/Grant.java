@@ -43,6 +43,11 @@ public final class Grant implements AutoCloseable {
     /** How often it was guarded. */
     final AtomicInteger guards = new AtomicInteger();
 
+    /** Whether a guard has found it stale. */
+    volatile boolean wasRefused;
+    /** Null unless it was locked in a framework's transaction that has completed. */
+    volatile WriteWatch lateWrites;
+
     volatile Runnable beforeUnguardedClose = () -> {};
 
     private final Agent agent;
@@ -197,8 +202,17 @@ public final class Grant implements AutoCloseable {
     }
 
     void sendGuard(Connection connection) {
+        sendGuard(connection, Deadline.in(Database.WAIT));
+    }
+
+    void sendGuard(Connection connection, Deadline deadline) {
         requireStamps();
-        Jdbc.guard(connection, stamps(), new TakeOver(tally(), names));
+        try {
+            Jdbc.guard(connection, stamps(), deadline, new TakeOver(tally(), names));
+        } catch (HoldfastException.Stale e) {
+            wasRefused = true;
+            throw e;
+        }
         guards.incrementAndGet();
     }
 

@@ -35,9 +35,6 @@ final class Holds {
     /** What the thread's latest attempt to lock, or a guard since then, has thrown. It may be null. */
     RuntimeException failure;
 
-    /** The name that was locked in a completed transaction, or null once a new transaction has begun. */
-    String lockedAfterEnd;
-
     /** The acquire that the thread is in, or null. */
     CountedAcquire acquire;
 

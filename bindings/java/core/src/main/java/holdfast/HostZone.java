@@ -2,38 +2,56 @@
 package holdfast;
 
 import java.io.IOException;
-import java.lang.System.Logger.Level;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.DateTimeException;
+import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneId;
 import java.time.ZoneOffset;
-import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /**
- * Warns if a job's periods follow the host's time zone while the JVM's schedulers follow another. The default cannot
+ * Refuses a job whose periods follow the host's time zone while the JVM's schedulers follow another. The default cannot
  * change: a job that moves to another zone gets other labels, so it would run twice or miss a period.
  */
 final class HostZone {
     private static final Path LOCAL_TIME = Path.of("/etc/localtime");
 
-    private final AtomicBoolean hasWarned = new AtomicBoolean();
+    private static final Pattern PART = Pattern.compile("(\\d+(?:\\.\\d+)?)(ms|s|m|h)");
+    private static final Map<String, Integer> UNITS = Map.of("ms", 1, "s", 1000, "m", 60_000, "h", 3_600_000);
 
-    /** Checks a run that was given no zone. Lengths of an hour or less have labels in UTC, and ignore the default. */
-    void check(String job, String every, String label) {
-        boolean isCron = every.contains("@") || every.split("\\s+").length >= 5;
-        if (label.endsWith("Z") && !isCron || hasWarned.get()) return;
-        ZoneId host = read();
+    private HostZone() {}
+
+    /** Checks a call that was given no zone. */
+    static void check(String every) {
+        ZoneId host = ignoresZone(every) ? null : read();
         ZoneId jvm = ZoneId.systemDefault();
-        if (host == null || offsetOf(host).equals(offsetOf(jvm)) || hasWarned.getAndSet(true)) return;
-        String text = "the periods of %s follow the host's time zone %s, but this JVM has %s; "
-                + "give Option.jvmZone() or Option.zone() to say which you mean";
-        System.getLogger("holdfast").log(Level.WARNING, text.formatted(job, host, jvm));
+        if (host == null || offsetsOf(host).equals(offsetsOf(jvm))) return;
+        String text = "the periods would follow the host's time zone %s, but this JVM has %s; give Option.jvmZone(), "
+                + "or for a job that has run before, Option.zone() with the host's zone";
+        throw HoldfastException.of("HF_EINVALID", text.formatted(host, jvm));
     }
 
-    private static ZoneOffset offsetOf(ZoneId zone) {
-        return zone.getRules().getOffset(Instant.now());
+    /** Lengths of an hour or less have labels in UTC. */
+    private static boolean ignoresZone(String every) {
+        if (!every.matches("(" + PART + ")+")) return every.matches("second|minute|hour|hourly");
+        double length = PART.matcher(every)
+                .results()
+                .mapToDouble(part -> Double.parseDouble(part.group(1)) * UNITS.get(part.group(2)))
+                .sum();
+        return length <= UNITS.get("h");
+    }
+
+    /** It looks at a whole year, so that a job which works in winter is not refused in spring. */
+    private static List<ZoneOffset> offsetsOf(ZoneId zone) {
+        return Stream.iterate(Instant.now(), time -> time.plus(Duration.ofDays(7)))
+                .limit(53)
+                .map(zone.getRules()::getOffset)
+                .toList();
     }
 
     /** Returns the zone that the agent uses by default, or null if Java cannot name it. */

@@ -17,9 +17,8 @@ import java.util.concurrent.ConcurrentHashMap;
  * {@link JdbcTransactions} is safer for work that is done once, because it also checks the commit.
  */
 public final class Jdbc {
-    static final String READ_COMMITTED = "; lock before the transaction begins, or run it at READ COMMITTED. "
-            + "On MySQL, add sessionVariables=transaction_isolation='READ-COMMITTED' to the JDBC URL "
-            + "(tx_isolation before MariaDB 11.1)";
+    static final String LOCK_FIRST = "; take all locks before the transaction's first read, as @TransactionLock or "
+            + "@Locked on the method that begins it does, or run this one transaction at READ COMMITTED";
 
     private static final Map<Connection, Thread> USERS = new ConcurrentHashMap<>();
 
@@ -82,7 +81,7 @@ public final class Jdbc {
      *     {@link Option#takeOverThrough}
      * @throws HoldfastException.Busy if the wait ends first. The transaction can go on
      * @throws HoldfastException.Retry after a deadlock, or if the transaction's snapshot hides an earlier holder's
-     *     commit, which cannot happen at READ COMMITTED. Roll back, and repeat the transaction
+     *     commit, which cannot happen if it locks first. Roll back, and repeat the transaction
      * @throws HoldfastException with {@code HF_ETRANSACTION} outside a transaction, or without the schema; and
      *     with {@code HF_WOULD_DEADLOCK} if a transaction that Spring has suspended on this thread holds a name
      */
@@ -113,25 +112,25 @@ public final class Jdbc {
         return LockIn.of(names, options).around(connection, Objects.requireNonNull(work, "work"));
     }
 
-    static void guard(Connection connection, List<String> stamps, TakeOver takeOver) {
+    static void guard(Connection connection, List<String> stamps, Deadline deadline, TakeOver takeOver) {
         try {
             Database database = Database.single(connection);
-            takeOver.watch(database, () -> guardEach(database, stamps, takeOver));
+            takeOver.watch(database, () -> guardEach(database, stamps, deadline, takeOver));
         } catch (HoldfastException.Stale | HoldfastException.Busy e) {
             Refusals.count(takeOver.tally(), e);
             throw e;
         } catch (HoldfastException.Retry e) {
-            throw explainSnapshot(e, READ_COMMITTED);
+            throw explainSnapshot(e);
         }
         LockedRows rows = LockedRows.of(connection);
         if (rows != null) rows.addGuard(stamps);
     }
 
     /** Adds the remedy to a conflict that stems from an old snapshot. */
-    static HoldfastException explainSnapshot(HoldfastException.Retry conflict, String remedy) {
+    static HoldfastException explainSnapshot(HoldfastException.Retry conflict) {
         if (!(conflict.getCause() instanceof SQLException cause) || !isOldSnapshot(cause)) return conflict;
         String problem = ". The transaction's snapshot hides an earlier holder's commit";
-        return HoldfastException.of("HF_RETRY", conflict.getMessage() + problem + remedy, cause);
+        return HoldfastException.of("HF_RETRY", conflict.getMessage() + problem + LOCK_FIRST, cause);
     }
 
     /** These are the guard's own refusal, MariaDB's and PostgreSQL's. A deadlock has other numbers. */
@@ -140,23 +139,23 @@ public final class Jdbc {
     }
 
     /** Without a savepoint, PostgreSQL would answer a commit after a refusal with a silent rollback. */
-    private static void guardEach(Database database, List<String> stamps, TakeOver takeOver) {
+    private static void guardEach(Database database, List<String> stamps, Deadline deadline, TakeOver takeOver) {
         for (String stamp : stamps.stream().sorted().toList()) {
             if (database.isMysql) {
-                guardOnMysql(database, stamp, takeOver);
+                guardOnMysql(database, stamp, deadline.rest(), takeOver);
             } else if (Shards.wraps(database.connection)) {
-                Shards.guardOnPostgresql(database, stamp);
+                Shards.guardOnPostgresql(database, stamp, deadline.rest());
             } else {
                 Savepoint.around(
-                        database, "SELECT holdfast_join(?, ?)", sql -> database.execute(sql, stamp, Database.WAIT));
+                        database, "SELECT holdfast_join(?, ?)", sql -> database.execute(sql, stamp, deadline.rest()));
             }
         }
     }
 
     /** A stamp needs no escaping. */
-    private static void guardOnMysql(Database database, String stamp, TakeOver takeOver) {
+    private static void guardOnMysql(Database database, String stamp, long wait, TakeOver takeOver) {
         try {
-            database.send("CALL holdfast_join('" + stamp + "', " + Database.WAIT + ")");
+            database.send("CALL holdfast_join('" + stamp + "', " + wait + ")");
         } catch (HoldfastException.Busy e) {
             LockedRows rows = TakeOver.isAskedFor(e) ? LockedRows.of(database.connection) : null;
             if (rows != null) takeOver.lookAtEnd(rows, List.of(stamp));
@@ -195,11 +194,10 @@ public final class Jdbc {
     static <T, E extends Exception> T onceIn(
             Connection connection, String key, Codec<T> codec, LockedWork<T, E> work, Option... options) throws E {
         Map<String, Object> terms = Option.collect(options);
-        if (!Set.of("request", "keep", "wait").containsAll(terms.keySet())) {
+        if (!Set.of(Option.REQUEST, "keep", "wait").containsAll(terms.keySet())) {
             throw HoldfastException.of("HF_EINVALID", "onceIn has only the options request, keep and waitAtMost");
         }
-        OnceIn once = new OnceIn(
-                Database.single(connection), Mark.of(key, terms), (Long) terms.getOrDefault("wait", Database.WAIT));
+        OnceIn once = new OnceIn(Database.single(connection), Mark.of(key, terms), Database.waitOf(terms));
         Framework.CURRENT.beforeOnce(key);
         Thread user = USERS.putIfAbsent(connection, Thread.currentThread());
         if (user != null && user != Thread.currentThread()) {

@@ -3,12 +3,10 @@ package holdfast;
 
 import java.sql.Connection;
 import java.sql.SQLException;
-import java.util.ArrayList;
 import java.util.Collections;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Set;
-import java.util.function.Consumer;
 import javax.sql.DataSource;
 
 /** A transaction of {@link JdbcTransactions}. It owns its connection. */
@@ -21,7 +19,7 @@ final class JdbcTransaction extends Transaction implements OpenTransaction {
             Collections.synchronizedSet(Collections.newSetFromMap(new IdentityHashMap<>()));
 
     private final Connection connection;
-    private final List<Consumer<Boolean>> endActions = new ArrayList<>();
+    private RuntimeException refusal;
     private LockedRows rows;
     private boolean wasAutoCommit;
     private Integer formerIsolation;
@@ -73,6 +71,7 @@ final class JdbcTransaction extends Transaction implements OpenTransaction {
 
     @Override
     void commit(OwnedScope scope, byte[] stored) {
+        if (refusal != null) throw refusal;
         if (scope != null) scope.close(stored, true);
         else if (rows != null) rows.requireProof();
         try {
@@ -127,7 +126,6 @@ final class JdbcTransaction extends Transaction implements OpenTransaction {
         if (formerIsolation != null) quietly(() -> connection.setTransactionIsolation(formerIsolation));
         IN_USE.remove(connection);
         quietly(connection::close);
-        endActions.forEach(action -> action.accept(isCommitted));
     }
 
     private static void quietly(Database.Action action) {
@@ -149,7 +147,7 @@ final class JdbcTransaction extends Transaction implements OpenTransaction {
     }
 
     @Override
-    public void atEnd(Consumer<Boolean> action) {
-        endActions.add(action);
+    public void failCommit(RuntimeException reason) {
+        refusal = reason;
     }
 }

@@ -22,7 +22,7 @@ final class JoinedLocks implements TransactionSynchronization {
 
     private boolean isEnding;
 
-    /** What the latest failed attempt to lock has thrown in strict mode, or null. */
+    /** What the latest failed attempt to lock has thrown , or null. */
     RuntimeException lockFailure;
 
     /** Returns those of the thread's transaction, whose end must be observable. */
@@ -92,10 +92,10 @@ final class JoinedLocks implements TransactionSynchronization {
     }
 
     /** Guards the grant, even a second time, because a rollback to a savepoint may have undone the first guard. */
-    void guard(Grant grant, List<Connection> connections) {
+    void guard(Grant grant, List<Connection> connections, Deadline deadline) {
         boolean isFirst = !guarded.contains(grant);
         if (isFirst && grant.hasOpenGuard) return; // a suspended transaction keeps the next holder waiting
-        connections.forEach(grant::sendGuard);
+        connections.forEach(each -> grant.sendGuard(each, deadline));
         if (isFirst && !connections.isEmpty()) Sessions.refresh(grant.refresh);
         if (owner == null) connections.forEach(each -> SpringConnections.checkBeforeCommit(each));
         noteGuard(grant, connections);

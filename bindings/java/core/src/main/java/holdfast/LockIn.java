@@ -14,7 +14,6 @@ import javax.sql.DataSource;
 
 /** One request for transaction locks. Its wait begins when it is created. */
 final class LockIn {
-    private static final int NAME_MAX = 1024;
     private static final int NAMES_IN_MESSAGE = 5;
     private static final long WAIT_MAX = Integer.MAX_VALUE;
     private static final ThreadLocal<Boolean> IS_IN_WORK = ThreadLocal.withInitial(() -> false);
@@ -46,17 +45,13 @@ final class LockIn {
             throw HoldfastException.of(
                     "HF_EINVALID", "lockIn has only the options waitAtMost, refresh and takeOverThrough");
         }
-        long wait = (Long) terms.getOrDefault("wait", Database.WAIT);
+        long wait = Database.waitOf(terms);
         return new LockIn(names, wait, (DataSource) terms.get(Option.POOL), Tally.PROCESS, Refresh.of(terms));
     }
 
     private static String digestOf(String name) {
-        byte[] bytes = name != null && Utf8.canEncode(name) ? Utf8.encode(name) : new byte[0];
-        if (bytes.length == 0 || bytes.length > NAME_MAX || name.indexOf(0) >= 0) {
-            String text = "the name of a lock needs 1 to 1,024 bytes in UTF-8, and no NUL or lone surrogate";
-            throw HoldfastException.of("HF_EINVALID", text);
-        }
-        return Mark.sha256(bytes).substring(0, 32);
+        Names.check(name);
+        return Mark.sha256(Utf8.encode(name)).substring(0, 32);
     }
 
     /** A tag need only differ from the others of its session, so it spares all threads a shared SecureRandom. */
@@ -122,6 +117,7 @@ final class LockIn {
                 ? wait -> permission.lock(digests, List.of(), wait, work != null)
                 : wait -> lockOnPostgresql(database, tag, wait, true);
         join(database, null, request);
+        Sweep.sometimesThrough(pool, database);
         boolean wasInWork = isInWork();
         try {
             Framework.CURRENT.forgetReads(refresh);
@@ -203,18 +199,18 @@ final class LockIn {
             boolean hasEnded = pool != null && takeOver.lookThrough(pool, database.catalog(), digests);
             if (!hasEnded && rows != null) takeOver.lookAtEnd(rows, digests);
             if (!hasEnded || !isBusy) throw e;
-            request.accept(Math.max(deadline.millis(), TakeOver.PATIENCE));
+            request.accept(Math.max(left(), TakeOver.PATIENCE));
         }
     }
 
     private HoldfastException explain(HoldfastException error, boolean canLook) {
-        if (error instanceof HoldfastException.Retry retry) return Jdbc.explainSnapshot(retry, "; use READ COMMITTED");
+        if (error instanceof HoldfastException.Retry retry) return Jdbc.explainSnapshot(retry);
         if (!(error instanceof HoldfastException.Busy)) return error;
         String detail = ": " + SqlErrors.firstLine(error.getCause());
         if (TakeOver.isAskedFor(error)) {
             detail = canLook
-                    ? "; take-over is on, and ends that transaction only if it is silent"
-                    : "; take-over is on, but needs a second connection, so give the call Option.takeOverThrough(pool)";
+                    ? "; take-over ends that transaction only if it is silent: see docs/operation/take-over.md"
+                    : "; take-over needs a second connection, so give the call Option.takeOverThrough(pool)";
         }
         return busy(detail, error.getCause());
     }

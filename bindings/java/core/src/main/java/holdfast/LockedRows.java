@@ -34,6 +34,7 @@ final class LockedRows {
         database = Database.single(connection);
         this.dataSource = dataSource;
         permission = new Permission(database);
+        Sweep.sometimesAfter(this);
         OPEN.get().add(this);
     }
 

@@ -38,9 +38,8 @@ final class Locks implements AutoCloseable {
     /** Acquires the grants. Returns the stored result if the store knows the period as done, or else null. */
     byte[] acquire(Store store) {
         try {
-            Lease.Moment began = Lease.Moment.now();
             byte[] done = terms.isPeriodic() ? acquireJob(store) : null;
-            if (done == null) acquireNames(store, began);
+            if (done == null) acquireNames(store);
             return done;
         } catch (InterruptedException e) {
             throw HoldfastException.interrupted("the wait for the lock", e);
@@ -63,13 +62,10 @@ final class Locks implements AutoCloseable {
     }
 
     /** A job's grant is the lock of its name already. */
-    private void acquireNames(Store store, Lease.Moment began) throws InterruptedException {
+    private void acquireNames(Store store) throws InterruptedException {
         List<String> names = terms.namesToTake();
         Map<String, Object> request = terms.ofMutex();
-        if (job != null) {
-            names.removeIf(terms.mark.key()::equals);
-            request.computeIfPresent("wait", (name, wait) -> Math.max((Long) wait - began.elapsed(), 0));
-        }
+        if (job != null) names.removeIf(terms.mark.key()::equals);
         boolean hasBorrowed = names.removeIf(name -> borrow(store, name));
         if (!names.isEmpty()) take(store, names, request);
         else if (hasBorrowed) CountedAcquire.countReentry(store);
@@ -92,10 +88,10 @@ final class Locks implements AutoCloseable {
         return ofNames != null && terms.mayGiveWay();
     }
 
-    /** The call had its lock in time, so a short wait of its own must not fail it now. */
+    /** The call had its lock in time, so it gets a moment for that even if its limit has passed. */
     private void takeAgain(Store store) {
         Map<String, Object> request = terms.ofMutex();
-        request.computeIfPresent("wait", (name, wait) -> Math.max((Long) wait, Database.WAIT));
+        request.computeIfPresent("wait", (name, wait) -> Math.max((Long) wait, TakeOver.PATIENCE));
         grants.remove(ofNames);
         try {
             take(store, ofNames.names, request);

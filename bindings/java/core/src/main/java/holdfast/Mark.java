@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: MIT
 package holdfast;
 
-import java.lang.System.Logger.Level;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 import java.util.Map;
-import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
  * What a database needs to know to do a work once.
@@ -21,14 +19,14 @@ record Mark(String key, String request, long keep) {
     static final long FOREVER = 100_000_000_000_000L;
 
     static final long STORE_KEEP_MAX = 366 * DAY;
-    private static final AtomicBoolean HAS_WARNED = new AtomicBoolean();
 
     /** Checks the key, and takes the options request and keep. */
     static Mark of(String key, Map<String, Object> options) {
         if (!isKey(key)) {
             throw HoldfastException.of("HF_EINVALID", "a key needs 1 to 2,048 bytes in UTF-8, and no lone surrogate");
         }
-        return new Mark(key, digest((String) options.get("request")), (Long) options.getOrDefault("keep", DAY));
+        long keep = (Long) options.getOrDefault("keep", options.containsKey("every") ? DAY : FOREVER);
+        return new Mark(key, (String) options.getOrDefault(Option.REQUEST, ""), keep);
     }
 
     /** Returns the mark of one period, as the agent describes it. A database can keep it longer than a store. */
@@ -54,20 +52,6 @@ record Mark(String key, String request, long keep) {
                 "HF_ETRANSACTION",
                 key + " has a mark but no result; this call is inside its work, "
                         + "or that has committed halfway; then repair its data, and delete its row in holdfast_done");
-    }
-
-    /** Returns the empty result that a mark without any result stands for. */
-    byte[] takeBareForDone() {
-        if (!HAS_WARNED.getAndSet(true)) {
-            String text = key + " has a mark without a result, and counts as done; if its work has committed halfway "
-                    + "in the onceIn of an older client, repair its data, and delete its row in holdfast_done";
-            System.getLogger("holdfast").log(Level.WARNING, text);
-        }
-        return Results.ofBytes(new byte[0]);
-    }
-
-    private static String digest(String hexRequest) {
-        return hexRequest == null ? "" : sha256(HexFormat.of().parseHex(hexRequest));
     }
 
     /** Returns the digest in hexadecimal. */

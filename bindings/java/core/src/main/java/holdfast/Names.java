@@ -6,12 +6,29 @@ import static java.util.stream.Collectors.joining;
 
 import java.util.List;
 
-/** The names of locks as metrics and the log show them. */
+/** The limits of the names of locks, and those names as metrics and the log show them. */
 final class Names {
+    /** The most names of one call to the store. */
+    static final int COUNT_MAX = 1000;
+
+    private static final int BYTES_MAX = 1024;
+    private static final int LETTERS_SHOWN = 100;
     private static final int PREFIX_BYTES_MAX = 64;
     private static final int NAMES_IN_LINE = 5;
 
     private Names() {}
+
+    static void check(String name) {
+        boolean isText = name != null && name.length() <= BYTES_MAX && Utf8.canEncode(name) && name.indexOf(0) < 0;
+        if (isText && !name.isEmpty() && Utf8.encode(name).length <= BYTES_MAX) return;
+        String text = "the name of a lock needs 1 to 1,024 bytes in UTF-8, and no NUL or lone surrogate: ";
+        throw HoldfastException.of("HF_EINVALID", text + (name == null ? null : show(List.of(beginningOf(name)))));
+    }
+
+    static String beginningOf(String text) {
+        int[] letters = text.codePoints().limit(LETTERS_SHOWN).toArray();
+        return new String(letters, 0, letters.length);
+    }
 
     static String prefixOf(String name) {
         boolean isLeading = true;

@@ -4,27 +4,79 @@ package holdfast;
 import java.sql.Connection;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Predicate;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /**
- * A read-only transaction that has read before a lock, at an isolation level that hides later commits. It can have no
- * guard that would notice one. So while it lasts, nothing may be written under that lock.
+ * A transaction that has read before a lock, at an isolation level that hides later commits. If it is read-only, it can
+ * have no guard that would notice one. So while it lasts, nothing may be written under that lock.
  */
 record OldSnapshot(Grant grant) implements TransactionSynchronization {
+    private static final String IN_PROGRESS = "1568";
+    private static final String HAS_USED_TABLE = "SELECT COUNT(*) FROM pg_locks WHERE pid = pg_backend_pid() "
+            + "AND locktype = 'relation' AND relation <> 'pg_locks'::regclass";
+
     /** Call it right after the lock was taken. */
     static void watch(Grant grant) {
-        if (!SpringThread.canObserveEnd() || !Sessions.mayHaveRead() || !isPossible()) return;
+        if (!SpringThread.canObserveEnd() || !isPossible()) return;
+        if (!Sessions.mayHaveRead() && !anyConnection(OldSnapshot::hasRead)) return;
         grant.hasOldSnapshot = true;
         TransactionSynchronizationManager.registerSynchronization(new OldSnapshot(grant));
     }
 
+    /**
+     * Refuses a new lock in a transaction of MySQL whose snapshot may be older. A guard would not notice a holder that
+     * has none, such as Redisson or a statement in autocommit. PostgreSQL refuses a lost update by itself.
+     */
+    static void requireNone(Grant grant) {
+        if (anyConnection(OldSnapshot::hasReadOnMysql)) throw refusal(grant);
+    }
+
+    static HoldfastException refusal(Grant grant) {
+        String text = "this transaction has used the database before the lock " + grant.names
+                + ", so its snapshot could hide an earlier holder's commit";
+        return HoldfastException.of("HF_RETRY", text + Jdbc.LOCK_FIRST);
+    }
+
+    /** Call it after this place has committed under the transaction's lock. Later writes may rest on older values. */
+    static void forbidFurtherWrites(String place) {
+        WriteWatch writes = new WriteWatch();
+        String text = "rolled back, because this transaction has written after " + place + ", whose commit under the "
+                + "same lock its snapshot hides; remove REQUIRES_NEW, or give this transaction READ_COMMITTED";
+        SpringThread.beforeCommit(() -> {
+            if (writes.hasWritten()) throw HoldfastException.of("HF_ETRANSACTION", text);
+        });
+    }
+
     /** Tells whether the isolation level of the thread's transaction hides the commits after its first read. */
     static boolean isPossible() {
+        return anyConnection(OldSnapshot::hidesCommits);
+    }
+
+    private static boolean anyConnection(Predicate<Connection> test) {
         List<Connection> connections = SpringThread.current().connections();
-        AtomicBoolean hides = new AtomicBoolean();
-        SpringThread.keepingRoutes(() -> hides.set(connections.stream().anyMatch(OldSnapshot::hidesCommits)));
-        return hides.get();
+        AtomicBoolean isFound = new AtomicBoolean();
+        SpringThread.keepingRoutes(() -> isFound.set(connections.stream().anyMatch(test)));
+        return isFound.get();
+    }
+
+    private static boolean hasRead(Connection connection) {
+        if (!Database.productOf(connection).equals("PostgreSQL")) return hasReadOnMysql(connection);
+        return Shards.wraps(connection) || !"0".equals(new Database(connection).send(HAS_USED_TABLE));
+    }
+
+    /** MySQL refuses to set even the same level once a table was used. ShardingSphere does not pass that on. */
+    private static boolean hasReadOnMysql(Connection connection) {
+        if (!Database.productOf(connection).matches("MySQL|MariaDB")) return false;
+        if (Database.call(connection::getTransactionIsolation) != Connection.TRANSACTION_REPEATABLE_READ) return false;
+        if (Shards.wraps(connection)) return true;
+        try {
+            new Database(connection).send("SET TRANSACTION ISOLATION LEVEL REPEATABLE READ");
+            return false;
+        } catch (HoldfastException e) {
+            return SqlErrors.isRefusal(e, IN_PROGRESS); // a proxy may refuse the statement as such
+        }
     }
 
     private static boolean hidesCommits(Connection connection) {

@@ -8,8 +8,6 @@ import java.util.Map;
 /** One call of {@link Store#once}. */
 record Once<T>(Store store, String name, Codec<T> codec, Map<String, Object> options) {
     <E extends Exception> T run(Store.TypedWork<T, E> work) throws E, InterruptedException {
-        PendingMark pending = PendingMark.find(store, name, options);
-        if (pending != null) return resultOf(pending);
         Grant grant = store.acquire("once", List.of(name), options);
         if (grant.reply.is("HF_DONE")) return decode(grant.reply.text("result"));
         store.holds().bind(grant);
@@ -25,15 +23,20 @@ record Once<T>(Store store, String name, Codec<T> codec, Map<String, Object> opt
     private <E extends Exception> T workAndMark(Store.TypedWork<T, E> work, Grant grant) throws E {
         WriteWatch watch = new WriteWatch();
         T result = work.run(grant);
+        if (watch.hasWritten()) throw refuseCommit(watch.transaction);
         Interrupts.requireNone(name);
         Codec.Encoded<T> encoded = encode(result);
         String stored = HexFormat.of().formatHex(Results.forStore(encoded.stored()));
-        if (watch.hasWritten() && grant.isHeld()) {
-            new PendingMark(this, encoded.result(), stored).await(watch.transaction, grant);
-        } else {
-            grant.complete(stored).requireOk("; the work of " + name + " has run, but may run again");
-        }
+        grant.complete(stored).requireOk("; the work of " + name + " has run, but may run again");
         return encoded.result();
+    }
+
+    private HoldfastException refuseCommit(OpenTransaction transaction) {
+        String text = "the work of " + name + " has written in an open transaction, with which a store's mark cannot "
+                + "commit; use Jdbc.onceIn or SpringGuards.onceIn, or write outside the work";
+        HoldfastException refusal = HoldfastException.of("HF_ETRANSACTION", text);
+        transaction.failCommit(refusal);
+        return refusal;
     }
 
     /** The work is done even if its result cannot be stored. Later callers then get HF_RESULT_LOST. */
@@ -54,11 +57,5 @@ record Once<T>(Store store, String name, Codec<T> codec, Map<String, Object> opt
 
     private T decode(String stored) {
         return codec.decode(name, HexFormat.of().parseHex(stored));
-    }
-
-    /** A repeated call in the same transaction gets the first call's own value if it has the same codec. */
-    @SuppressWarnings("unchecked")
-    private T resultOf(PendingMark pending) {
-        return pending.call().codec() == codec ? (T) pending.result() : decode(pending.stored());
     }
 }

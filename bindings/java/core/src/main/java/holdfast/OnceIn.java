@@ -12,7 +12,7 @@ final class OnceIn {
 
     private final Database database;
     private final Mark mark;
-    private final long wait;
+    private final Deadline deadline;
     private final Scope scope;
     /** Null unless a framework commits the connection. */
     private final Framework.Managed managed;
@@ -23,7 +23,7 @@ final class OnceIn {
     OnceIn(Database database, Mark mark, long wait) {
         this.database = database;
         this.mark = mark;
-        this.wait = wait;
+        deadline = Deadline.in(wait);
         scope = new Scope(database, mark);
         managed = Framework.CURRENT.transactionOf(database.connection);
     }
@@ -50,7 +50,7 @@ final class OnceIn {
         byte[] done = findGarbledMark();
         if (done != null) return done;
         TakeOver takeOver = new TakeOver(Tally.PROCESS, List.of(mark.key()));
-        return takeOver.watchAndGet(database, () -> scope.open(List.of(), wait));
+        return takeOver.watchAndGet(database, () -> scope.open(List.of(), deadline.rest()));
     }
 
     /**
@@ -65,7 +65,7 @@ final class OnceIn {
         String garbled = Utf8.decode(HexFormat.of().parseHex(hexKey));
         if (garbled.equals(key) || questionMarks(garbled) != questionMarks(key) || !Mark.isKey(garbled)) return null;
         Scope probe = new Scope(database, new Mark(garbled, mark.request(), mark.keep()));
-        byte[] done = probe.open(List.of(), wait);
+        byte[] done = probe.open(List.of(), deadline.rest());
         if (done == null) probe.undo();
         return done;
     }

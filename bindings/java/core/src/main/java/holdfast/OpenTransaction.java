@@ -3,7 +3,6 @@ package holdfast;
 
 import java.sql.Connection;
 import java.util.List;
-import java.util.function.Consumer;
 
 /** A transaction that is open on this thread, and whose end Holdfast can observe. */
 interface OpenTransaction {
@@ -19,6 +18,6 @@ interface OpenTransaction {
     /** Describes the writes that an ORM has yet to send, for a comparison with a later list. */
     List<Object> unsentWrites();
 
-    /** Runs the action once: with true after the commit, or with false when the writes so far are rolled back. */
-    void atEnd(Consumer<Boolean> action);
+    /** Makes the commit fail with this refusal. */
+    void failCommit(RuntimeException refusal);
 }

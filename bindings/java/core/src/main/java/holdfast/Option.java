@@ -6,7 +6,6 @@ import java.time.ZoneId;
 import java.time.ZoneOffset;
 import java.util.Arrays;
 import java.util.HashMap;
-import java.util.HexFormat;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
@@ -37,6 +36,9 @@ public final class Option {
     static final String LOCK_IN = "lockIn";
     /** The member with which a call of {@link Transactions} that has no key sends no guard. */
     static final String UNGUARDED = "unguarded";
+
+    /** The member with the SHA-256 of a payload, in hexadecimal. */
+    static final String REQUEST = "request_sha256";
 
     static final String POOL = "takeOverThrough";
     /** The member with a {@link Refresh}. The agent never sees it. */
@@ -109,8 +111,9 @@ public final class Option {
     }
 
     /**
-     * Ends the wait with {@link HoldfastException.Busy} after this time. By default a call waits for a lock without a
-     * limit, and for another transaction in the database, as in {@link Jdbc#onceIn}, for 10 s.
+     * Limits the sum of the call's waits: for the store's locks, in the database, and over retries. The work's own time
+     * does not count. At the limit, the call fails with {@link HoldfastException.Busy}. By default a call waits for a
+     * store's lock without a limit, and for another transaction in the database for 10 s.
      *
      * @param time the longest wait. With zero or less, the call tries once
      * @return an option for any call that waits
@@ -124,11 +127,12 @@ public final class Option {
      * needs no such option. Nor does a transaction of Spring or of {@link Transactions}: it looks for the holder on its
      * own connection after it has ended, so that the next call passes.
      *
-     * <p>If the wait ends while take-over is on, the call borrows a connection and looks for a silent holder. If that
-     * ends one, the call waits once more. If the pool gives no connection within a second, the call fails with
-     * {@link HoldfastException.Busy}, and the look follows as soon as a connection is free.
+     * <p>If the wait ends, the call borrows a connection and looks for a silent holder. If that ends one, it waits
+     * for one more second. If the pool gives no connection within a second, the call fails with
+     * {@link HoldfastException.Busy}, and the look follows as soon as a connection is free. Now and then, a call also
+     * prunes expired rows through the pool, in the background.
      *
-     * @param pool a data source of the same database, which is used only after a wait in vain
+     * @param pool a data source of the same database
      * @return an option for {@link Jdbc#lockIn}
      */
     public static Option takeOverThrough(DataSource pool) {
@@ -260,7 +264,7 @@ public final class Option {
      * @return an option for a lock
      */
     public static Option note(String text) {
-        return new Option("note", text);
+        return new Option("note", Names.beginningOf(text));
     }
 
     /**
@@ -276,9 +280,9 @@ public final class Option {
     /**
      * Sets how long work is remembered as done. The mark of a period lasts at least as long as that period.
      *
-     * @param time at least 100 ms, and by default a day. A mark in a store, as of {@link Store#once}, lasts at most 366
-     *     days. A mark in a database, as of {@link Transactions#once}, may last longer, or
-     *     {@linkplain #keepForever for ever}
+     * @param time at least 100 ms. A mark in a database, as of {@link Transactions#once}, lasts for ever by default,
+     *     unless the work has {@link #every}. A mark in a store, as of {@link Store#once}, lasts a day by default, and
+     *     at most 366 days
      * @return an option for work that is done once
      */
     public static Option keep(Duration time) {
@@ -319,17 +323,17 @@ public final class Option {
      * Gives the work's payload, which is its content, such as an order's amount. A later call with the same name or key
      * gets {@code HF_MISMATCH} if it has another payload, or none. Error messages call the payload a "request".
      *
-     * @param body the payload: any bytes, of which only a digest is stored
+     * @param body the payload: any number of bytes, of which only a digest is stored
      * @return an option for work that is done once
      */
     public static Option request(byte[] body) {
-        return new Option("request", HexFormat.of().formatHex(body));
+        return new Option(REQUEST, Mark.sha256(body));
     }
 
     /**
      * Does the work once in each period. A call belongs to the period in which it begins. Give {@link #jvmZone} or
-     * {@link #zone} too, because periods follow the host's time zone by default. The client logs a warning if the call
-     * has neither option and the JVM's zone differs from the host's.
+     * {@link #zone} too, because periods follow the host's time zone by default. A call with neither option fails with
+     * {@code HF_EINVALID} if the JVM's zone differs from the host's.
      *
      * @param period a cron expression such as "0 3 * * 1-5", for a period from each scheduled time to the next; or
      *     "minute", "hour", "day", "week", "month", "quarter", "year", or a length such as "15m"

@@ -1,59 +1,52 @@
 // SPDX-License-Identifier: MIT
 package holdfast;
 
-import static holdfast.SpringWarnings.caller;
-
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Set;
 
-/**
- * Guards, in strict mode, a transaction that begins under locks of {@link Store#asLock}. Those locks may be meant for
- * something else, so a transaction that cannot have a guard only gets a warning.
- */
+/** Guards a transaction that begins under locks of {@link Store#asLock}, or refuses it if it can have no guard. */
 record OuterLocks(SpringLocks locks, Holds holds) {
-    /** A pool's thread that lets its leases run out can hold thousands, and each guard costs a round trip. */
-    private static final int LEASES_MAX = 8;
-
-    /** The codes of a store without fences, and of a database without the guards' routines. */
-    private static final Set<String> NO_GUARDS = Set.of("HF_EUNSUPPORTED", "HF_ETRANSACTION");
+    /** How long a lease that has run out refuses transactions. It outlasts retries, but spoils no thread for good. */
+    private static final long REFUSAL_TIME = 60_000;
 
     void guard() {
         JoinedLocks transaction = JoinedLocks.current();
         List<Hold> unguarded = holds.inUse().stream()
                 .filter(hold -> !hold.grant.hasOpenGuard && transaction.beginUnder(List.of(hold.grant)))
                 .toList();
-        List<Grant> grants = selectGrants(unguarded);
         try {
-            if (!grants.isEmpty()) guardIfPossible(grants);
+            List<Grant> grants = selectGrants(unguarded);
+            if (!grants.isEmpty()) guardNowOrLater(grants);
         } catch (RuntimeException e) {
             transaction.refuse(e);
         }
     }
 
-    /** A lease that was left to run out must not refuse the transactions of the thread's later requests. */
     private List<Grant> selectGrants(List<Hold> latestFirst) {
         List<Grant> grants = new ArrayList<>();
-        int leases = 0;
+        Grant ended = null;
         for (Hold hold : latestFirst) {
-            if (!hold.isRenewed()) leases++;
-            if (hold.isRenewed() || (leases <= LEASES_MAX && hold.grant.isHeld())) grants.add(0, hold.grant);
+            if (hold.isRenewed() || hold.grant.isHeld()) grants.add(0, hold.grant);
+            else if (hold.sinceFirstRefusal() < REFUSAL_TIME) ended = hold.grant;
+            else hold.abandon();
         }
-        if (grants.size() < latestFirst.size()) {
-            warn("its lease has run out, or the thread has over " + LEASES_MAX + " leases; lock without a lease, or "
-                    + "use Option.minHold for a lock that is never unlocked");
-        }
-        return grants;
+        if (ended == null) return grants;
+        String text = "rolled back, because this thread has not unlocked " + ended.names + ", whose lease has ended; "
+                + "lock without a lease, and for a name that is to stay taken, use store.lock with Option.minHold";
+        holds.failure = Refusals.countAs(ended.tally(), Figure.TX_STALE, HoldfastException.of("HF_LOST", text));
+        throw holds.failure;
     }
 
-    private void guardIfPossible(List<Grant> grants) {
-        if (Libraries.HAS_SPRING_JDBC && SpringConnections.routesLazily()) {
-            warn("its first statement chooses the database; choose the tenant before the call, and use @Locked");
+    /** Without guards, nothing must make a lazy router choose its database. */
+    private void guardNowOrLater(List<Grant> grants) {
+        if (!locks.hasGuards() && Libraries.HAS_SPRING_JDBC && SpringConnections.routesLazily()) {
+            Sessions.refresh(Refresh.of(grants));
+            grants.forEach(SpringUnguarded::checkAtCommit);
         } else if (locks.hasGuards() && OldSnapshot.isPossible()) {
             Sessions.refresh(Refresh.of(grants));
             grants.forEach(this::guardAtCommit);
         } else {
-            for (Grant grant : grants) send(grant, () -> locks.sendGuards(List.of(grant)));
+            for (Grant grant : grants) send(grant, () -> locks.sendGuards(List.of(grant), Deadline.in(Database.WAIT)));
         }
     }
 
@@ -74,18 +67,11 @@ record OuterLocks(SpringLocks locks, Holds holds) {
         try {
             guard.run();
         } catch (HoldfastException e) {
-            if (NO_GUARDS.contains(e.code())) {
-                warn(e.getMessage());
-                return;
-            }
+
             String text = e.getMessage() + "; this transaction began under the lock " + grant.names.get(0);
+            if (e.code().equals("HF_EUNSUPPORTED")) text += Framework.CURRENT.adviceWithoutGuards();
             holds.failure = HoldfastException.of(e.code(), text, e);
             throw holds.failure;
         }
-    }
-
-    private void warn(String reason) {
-        String problem = caller() + " begins a transaction that its lock does not guard, which can lose updates: ";
-        locks.warnings.warnOnceFor(problem, problem + reason);
     }
 }

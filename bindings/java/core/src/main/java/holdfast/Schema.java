@@ -6,6 +6,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import java.io.IOException;
 import java.io.InputStream;
 import java.sql.Connection;
+import java.sql.SQLException;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.Consumer;
@@ -13,7 +14,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import javax.sql.DataSource;
 
-/** Installs and prunes the guards of a database. */
+/** Installs, checks and prunes the guards of a database. */
 final class Schema {
     private static final Pattern CREATED_NAME = Pattern.compile("IF NOT EXISTS (holdfast_\\w+)");
     private static final Pattern INCLUDE = Pattern.compile("(?m)^\\\\ir (.+)\\R");
@@ -50,6 +51,31 @@ final class Schema {
         }
         String call = "holdfast_take_over(" + silence.toSeconds() + ")";
         inAutoCommit(dataSource, database -> database.send((database.isMysql ? "CALL " : "SELECT ") + call));
+    }
+
+    /** A database that cannot be asked now passes, so that a program may start before it. */
+    static void require(DataSource dataSource) {
+        try (Connection connection = dataSource.getConnection()) {
+            Database database = Database.single(connection);
+            if (!isMissing(database)) return;
+            String text = "the database " + database.catalog() + " lacks the current schema of Holdfast, or this "
+                    + "account may not use it" + SqlErrors.adviceToInstall(database.isMysql);
+            throw HoldfastException.of("HF_ETRANSACTION", text + Framework.CURRENT.adviceWithoutGuards());
+        } catch (HoldfastException e) {
+            if (e.code().equals("HF_ETRANSACTION")) throw e;
+        } catch (SQLException | RuntimeException e) {
+            // Each call reports that for itself.
+        }
+    }
+
+    /** Any schema of PostgreSQL counts, because the application may choose its search path for each tenant. */
+    private static boolean isMissing(Database database) {
+        if (Shards.wraps(database.connection) || (database.isMysql && database.catalog() == null)) return false;
+        String routines = database.isMysql
+                ? "information_schema.routines WHERE routine_schema = DATABASE() AND routine_name"
+                : "pg_catalog.pg_proc WHERE proname";
+        String query = "SELECT COUNT(*) FROM " + routines + " = 'holdfast_begin_work'";
+        return "0".equals(withoutFilters(database).sendPromptly(query));
     }
 
     static void prune(DataSource dataSource) {

@@ -119,7 +119,7 @@ final class Scope {
         if (mark == null) throw unknown(state);
         if (state.equals("mismatch")) throw mark.mismatch();
         if (state.equals("unfinished")) throw mark.unfinished();
-        if (state.equals("bare")) return mark.takeBareForDone();
+        if (state.equals("bare")) return Results.ofBytes(new byte[0]);
         if (!state.startsWith(DONE)) throw unknown(state);
         try {
             return HEX.parseHex(state, DONE.length(), state.length());

@@ -29,14 +29,14 @@ final class Shards {
      * After any error of PostgreSQL, ShardingSphere turns the commit into a silent rollback, even with a savepoint. So
      * a missing routine, which the caller may tolerate, must cause no error, and a refusal must forbid the commit.
      */
-    static void guardOnPostgresql(Database database, String stamp) {
+    static void guardOnPostgresql(Database database, String stamp, long wait) {
         String probe = "SELECT has_function_privilege(to_regproc('holdfast_join'), 'EXECUTE')";
         if (!database.query(probe, row -> row.getBoolean(1))) {
             String text = "this database lacks holdfast_join, or this account may not call it; install the guards"
                     + Framework.CURRENT.adviceWithoutGuards();
             throw HoldfastException.of("HF_ETRANSACTION", text);
         }
-        sendOrForbidCommit(database, () -> database.execute("SELECT holdfast_join(?, ?)", stamp, Database.WAIT));
+        sendOrForbidCommit(database, () -> database.execute("SELECT holdfast_join(?, ?)", stamp, wait));
     }
 
     static void sendOrForbidCommit(Database database, Runnable statement) {

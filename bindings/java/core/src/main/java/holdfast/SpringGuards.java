@@ -81,6 +81,7 @@ public final class SpringGuards {
      * @param names the mutexes to take. Those that an earlier join of this transaction has taken are not taken again
      * @throws HoldfastException.Busy after 10 s, or at once if this thread holds a name in another way, such as
      *     {@link Store#asLock}. In that case guard the lock that it has, with {@code lock.grant().guard(connection)}
+     * @throws HoldfastException.Retry at MySQL's default level, if the transaction has used a table or has another lock
      * @throws HoldfastException with {@code HF_ETRANSACTION} outside a transaction, or if entities were changed before
      *     the first join of the transaction
      */
@@ -123,9 +124,8 @@ public final class SpringGuards {
             Grant grant = Refusals.during(Tally.of(store), () -> store.acquire("mutex", missing, request));
             store.holds().bind(grant);
             registerSynchronization(new Joined(missing, grant));
+            OldSnapshot.requireNone(grant);
             grant.guard(connection);
-            SpringLocks locks = SpringLockHooks.of(store);
-            if (locks != null) locks.warnings.checkIsolation();
         } catch (InterruptedException e) {
             throw HoldfastException.interrupted("the wait for " + missing, e);
         }

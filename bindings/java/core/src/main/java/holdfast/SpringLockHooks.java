@@ -16,8 +16,8 @@ record SpringLockHooks(SpringLocks locks) implements Framework.LockHooks {
     }
 
     @Override
-    public void beforeUnlock(ThreadLock lock) {
-        locks.beforeUnlock(lock);
+    public RuntimeException beforeUnlock(ThreadLock lock) {
+        return locks.beforeUnlock(lock);
     }
 
     @Override

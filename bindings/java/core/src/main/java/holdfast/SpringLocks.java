@@ -12,6 +12,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.function.BooleanSupplier;
+import javax.sql.DataSource;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /**
@@ -22,35 +23,30 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
  * {@link SpringGuards}.
  */
 public final class SpringLocks {
-    private static final String REMEDY = "; set holdfast.strict=true, or put @Locked on the @Transactional method";
 
-    final SpringWarnings warnings = new SpringWarnings();
+    private final SpringWarnings warnings = new SpringWarnings();
 
     private final Store store;
-    private final boolean isStrict;
     private final InnerWaits waits;
     private volatile boolean hasGuards = true;
     private volatile BooleanSupplier isAfterEnd = () -> false;
     private volatile BooleanSupplier isInForeign = () -> false;
 
-    private SpringLocks(Store store, boolean isStrict) {
+    private SpringLocks(Store store) {
         this.store = store;
-        this.isStrict = isStrict;
         waits = new InnerWaits(store);
     }
 
     /**
-     * Makes each exclusive {@link ThreadLock} of a store notice the transaction around it.
+     * Makes each exclusive {@link ThreadLock} of a store guard the transaction around it, and last until that ends.
      *
      * @param store the store of the locks
-     * @param isStrict whether such a lock guards the transaction and lasts until it ends. Otherwise each place that
-     *     unlocks before the commit gets one warning
      * @return an object that all threads may share
      */
-    public static SpringLocks install(Store store, boolean isStrict) {
+    public static SpringLocks install(Store store) {
         SpringLocks installed = SpringLockHooks.of(store);
-        if (installed != null && installed.isStrict == isStrict) return installed;
-        SpringLocks locks = new SpringLocks(store, isStrict);
+        if (installed != null) return installed;
+        SpringLocks locks = new SpringLocks(store);
         store.hooks = new SpringLockHooks(locks);
         return locks;
     }
@@ -62,6 +58,25 @@ public final class SpringLocks {
 
     boolean hasGuards() {
         return hasGuards;
+    }
+
+    /**
+     * Fails with {@code HF_ETRANSACTION} if a database answers, and lacks the current schema or cannot have it.
+     *
+     * @param dataSource the database
+     */
+    public static void requireSchema(DataSource dataSource) {
+        Schema.require(dataSource);
+    }
+
+    /**
+     * Tells whether the database has kept other holders apart from the transactions under these locks.
+     *
+     * @param grants the locks of one call
+     * @return true if each was guarded, and none was refused
+     */
+    public boolean haveGuardsAccepted(List<Grant> grants) {
+        return hasGuards && grants.stream().allMatch(grant -> grant.guards.get() > 0 && !grant.wasRefused);
     }
 
     /** {@return an option with which {@link SpringTransactions#run} sends no guard} */
@@ -107,7 +122,7 @@ public final class SpringLocks {
     }
 
     /**
-     * Turns on the warning of a lock whose work may join a transaction that has completed.
+     * Turns on the refusal of writes under a lock in a transaction that has completed.
      *
      * @param isAfterEnd tells whether such a transaction is still on the calling thread
      */
@@ -116,7 +131,7 @@ public final class SpringLocks {
     }
 
     /**
-     * Turns on the warning of a lock that is taken inside {@code @DSTransactional}.
+     * Turns on the refusal of a lock that is taken inside {@code @DSTransactional}.
      *
      * @param isInForeign tells whether the calling thread is inside such a transaction
      */
@@ -126,25 +141,23 @@ public final class SpringLocks {
 
     private void checkForeign() {
         if (!isInForeign.getAsBoolean() || isCalledByShedLock()) return;
-        warnings.warn(caller() + " locks inside @DSTransactional. Even strict mode cannot keep that lock until the "
-                + "commit, which can lose updates; use @TransactionLock, or put @Locked on the method that begins "
-                + "that transaction");
+        String text = caller() + " locks inside @DSTransactional, so the lock would be free before the commit; "
+                + "use @TransactionLock, or lock before that transaction begins";
+        throw HoldfastException.of("HF_ETRANSACTION", text);
     }
 
     /**
-     * Guards a transaction that has just begun under these grants, or without strict mode warns if it commits without a
-     * guard. Spring cannot take an exception at this point, so a refusal comes with the commit.
+     * Guards a transaction that has just begun under these grants. Spring cannot take an exception at this point, so a
+     * refusal comes with the commit.
      *
      * @param grants the locks of the caller
-     * @param place the method that holds them, for the warning
      */
-    public void afterBegin(List<Grant> grants, String place) {
+    public void afterBegin(List<Grant> grants) {
         if (!SpringThread.canObserveEnd() || grants.stream().allMatch(grant -> grant.hasOpenGuard)) return;
         if (!JoinedLocks.current().beginUnder(grants)) return;
         try {
-            if (isStrict && SpringThread.canWrite()) guard(grants);
-            else if (isStrict) Sessions.refresh(Refresh.of(grants));
-            else if (SpringThread.canWrite()) SpringThread.beforeCommit(() -> warnUnlessGuarded(place));
+            if (SpringThread.canWrite()) guard(grants);
+            else Sessions.refresh(Refresh.of(grants));
         } catch (RuntimeException e) {
             SpringThread.forbidCommit(e);
         }
@@ -165,10 +178,9 @@ public final class SpringLocks {
         return Objects.requireNonNullElseGet(store.holds(), Holds::new);
     }
 
-    /** Like {@link #afterBegin(List, String)}, for the locks of an earlier transaction and of {@link Store#asLock}. */
+    /** Like {@link #afterBegin(List)}, for the locks of an earlier transaction and of {@link Store#asLock}. */
     public void afterBegin() {
         Holds holds = holds();
-        holds.lockedAfterEnd = null;
         if (!hasGuards && SpringThread.canWrite()) {
             holds.grants().filter(grant -> grant.hasOpenGuard).forEach(SpringUnguarded::checkAtCommit);
         }
@@ -177,15 +189,8 @@ public final class SpringLocks {
         List<Grant> grants = holds.grants()
                 .filter(grant -> grant.endsWithTransaction && !grant.hasOpenGuard)
                 .toList();
-        if (!grants.isEmpty()) afterBegin(grants, caller());
-        if (isStrict && SpringThread.canWrite() && !holds.inUse().isEmpty()) new OuterLocks(this, holds).guard();
-    }
-
-    private void warnUnlessGuarded(String place) {
-        if (SpringThread.isGuarded()
-                || canJoin()
-                || SpringThread.current().connections().isEmpty()) return;
-        warnings.warn(place + " holds its lock around a transaction without a guard, which can lose updates" + REMEDY);
+        if (!grants.isEmpty()) afterBegin(grants);
+        if (SpringThread.canWrite() && !holds.inUse().isEmpty()) new OuterLocks(this, holds).guard();
     }
 
     /**
@@ -194,21 +199,25 @@ public final class SpringLocks {
      * @param grants exclusive grants that the caller holds until the transaction has ended
      */
     public void guard(List<Grant> grants) {
+        guard(grants, Deadline.in(Database.WAIT));
+    }
+
+    private void guard(List<Grant> grants, Deadline deadline) {
         try {
-            sendGuards(grants);
+            sendGuards(grants, deadline);
         } catch (RuntimeException e) {
             throw JoinedLocks.current().refuse(e);
         }
     }
 
-    void sendGuards(List<Grant> grants) {
-        SpringThread.keepingRoutes(() -> guardConnections(grants));
+    void sendGuards(List<Grant> grants, Deadline deadline) {
+        SpringThread.keepingRoutes(() -> guardConnections(grants, deadline));
     }
 
-    private void guardConnections(List<Grant> grants) {
+    private void guardConnections(List<Grant> grants, Deadline deadline) {
         List<Connection> connections = connectionsToGuard();
         for (Grant grant : grants) {
-            if (hasGuards) JoinedLocks.current().guard(grant, connections);
+            if (hasGuards) JoinedLocks.current().guard(grant, connections, deadline);
             else JoinedLocks.current().joinUnguarded(grant, connections);
         }
     }
@@ -276,10 +285,7 @@ public final class SpringLocks {
         if (!SpringThread.canWrite() || !JoinedLocks.current().guardsAny(names)) return;
         try {
             Sessions.refreshAfterOwnCommit(Refresh.of(Option.collect(options)));
-            if (OldSnapshot.isPossible()) {
-                warnings.warn(place + " shares its lock with an outer transaction whose snapshot hides its commit, "
-                        + "which can lose updates; remove REQUIRES_NEW, or use READ COMMITTED");
-            }
+            if (OldSnapshot.isPossible()) OldSnapshot.forbidFurtherWrites(place);
         } catch (RuntimeException e) {
             String text = "rolled back, because this transaction could overwrite what " + place
                     + " has committed; remove its REQUIRES_NEW, or change entities only after that call";
@@ -374,7 +380,7 @@ public final class SpringLocks {
         List<Grant> grants = new ArrayList<>();
         for (String name : names) {
             long left = Math.max(deadline.left(), 0);
-            InnerWaits.Step step = wait -> joinOne(name, request, wait);
+            InnerWaits.Step step = wait -> joinOne(name, request, wait, deadline);
             try {
                 grants.add(mayRetry ? waits.takeOrGiveWay(name, left, isFair, step) : waits.take(left, step));
             } catch (HoldfastException.Busy e) {
@@ -394,17 +400,18 @@ public final class SpringLocks {
                 + "before the transaction begins, or give the pool more connections than there are such callers");
     }
 
-    private Grant joinOne(String name, Map<String, Object> request, long wait) throws InterruptedException {
+    private Grant joinOne(String name, Map<String, Object> request, long wait, Deadline deadline)
+            throws InterruptedException {
         Grant owned = JoinedLocks.current().ownersGrant(name);
         if (owned != null) return owned;
         Grant kept = keptGrant(name);
         if (kept != null && holds().latest(name, Mode.MUTEX) == null) {
-            guard(List.of(kept));
+            guard(List.of(kept), deadline);
             return kept;
         }
         ThreadLock lock = store.asLock(name);
         request.put("wait", wait);
-        lockAndGuard(lock, request);
+        lockAndGuard(lock, request, deadline);
         Grant grant = lock.grant();
         lock.unlock();
         return grant;
@@ -414,19 +421,21 @@ public final class SpringLocks {
     void lock(ThreadLock lock, Map<String, Object> options) throws InterruptedException {
         Map<String, Object> request = new HashMap<>(options);
         if (!store.holds().hasTaken(lock.getName())) checkForeign();
+        Deadline limit = Database.limitOf(request);
         if (store.holds().hasKept()) request.putIfAbsent("wait", Database.WAIT);
         try {
-            if (isStrict && SpringThread.canWrite()) lockAndGuard(lock, request);
+            if (SpringThread.canWrite()) lockAndGuard(lock, request, limit);
             else lockWithoutGuard(lock, request);
-            store.holds().lockedAfterEnd = isAfterEnd.getAsBoolean() ? lock.getName() : null;
+            if (isAfterEnd.getAsBoolean() && lock.grant().lateWrites == null)
+                lock.grant().lateWrites = LateWrites.watch();
         } catch (RuntimeException e) {
             if (e instanceof HoldfastException.Busy && SpringThread.hasTransaction()) checkPool(lock.getName());
-            if (isStrict && SpringThread.canObserveEnd()) JoinedLocks.current().lockFailure = e;
+            if (SpringThread.canObserveEnd()) JoinedLocks.current().lockFailure = e;
             throw e;
         }
     }
 
-    /** Tells whether strict mode has thrown this failure, which may be null, in the thread's transaction. */
+    /** Tells whether {@link #lock} has thrown this failure, which may be null, in the thread's transaction. */
     boolean hasRefused(RuntimeException failure) {
         return failure != null && SpringThread.canObserveEnd() && JoinedLocks.current().lockFailure == failure;
     }
@@ -434,7 +443,7 @@ public final class SpringLocks {
     private void lockWithoutGuard(ThreadLock lock, Map<String, Object> request) throws InterruptedException {
         lock.take(request);
         try {
-            if (!SpringThread.canWrite() && lock.isLastLevel()) forgetEarlierReads(lock.grant());
+            if (lock.isLastLevel()) forgetEarlierReads(lock.grant());
         } catch (RuntimeException e) {
             lock.unlock();
             throw e;
@@ -442,14 +451,9 @@ public final class SpringLocks {
     }
 
     /** Spring also keeps a session for a web request, a read-only transaction, SUPPORTS and NOT_SUPPORTED. */
-    private void forgetEarlierReads(Grant grant) {
-        if (isStrict) {
-            if (SpringThread.canObserveEnd()) warnings.checkIsolation();
-            OldSnapshot.watch(grant);
-            Sessions.refresh(grant.refresh);
-        } else if (TransactionSynchronizationManager.isSynchronizationActive() && Sessions.mayHaveRead()) {
-            warnings.warn(caller() + " locks in a session that can answer with values from before the lock" + REMEDY);
-        }
+    private static void forgetEarlierReads(Grant grant) {
+        OldSnapshot.watch(grant);
+        Sessions.refresh(grant.refresh);
     }
 
     /** Runs before the application gets an exclusive grant. */
@@ -459,13 +463,11 @@ public final class SpringLocks {
         else if (JoinedLocks.current().isRunning() && !isCalledByShedLock()) watchClose(grant);
     }
 
-    private void watchClose(Grant grant) {
+    private static void watchClose(Grant grant) {
         JoinedLocks transaction = JoinedLocks.current();
-        EarlyClose close = isStrict ? new EarlyClose() : null;
+        EarlyClose close = new EarlyClose();
         grant.beforeUnguardedClose = () -> {
-            if (!transaction.isRunning()) return;
-            if (isStrict) close.forbidCommitIfWritten(caller());
-            else warnings.warnAtCommit(caller() + EarlyClose.PROBLEM);
+            if (transaction.isRunning()) close.forbidCommitIfWritten(caller());
         };
     }
 
@@ -475,37 +477,35 @@ public final class SpringLocks {
                 .walk(frames -> frames.anyMatch(frame -> frame.getClassName().startsWith("holdfast.shedlock.")));
     }
 
-    private void lockAndGuard(ThreadLock lock, Map<String, Object> request) throws InterruptedException {
+    /** The deadline is null if the caller has given no limit. */
+    private void lockAndGuard(ThreadLock lock, Map<String, Object> request, Deadline deadline)
+            throws InterruptedException {
         lock.take(request);
         boolean isNew = lock.isLastLevel();
         JoinedLocks.current().keep(lock);
         try {
-            guard(List.of(lock.grant()));
-            if (isNew) warnings.checkIsolation();
-            else Sessions.refreshFurther(Refresh.of(request));
+            if (isNew) requireNoSnapshot(lock.grant());
+            guard(List.of(lock.grant()), deadline == null ? Deadline.in(Database.WAIT) : deadline);
+            if (!isNew) Sessions.refreshFurther(Refresh.of(request));
         } catch (RuntimeException e) {
             lock.unlock();
             throw e;
         }
     }
 
-    void beforeUnlock(ThreadLock lock) {
-        if (lock.getName().equals(store.holds().lockedAfterEnd)) {
-            warnings.warn(caller() + " holds a lock after its transaction has completed, and begins no new one. "
-                    + "If it writes to the database, it can lose updates; use REQUIRES_NEW under the lock, or @Locked");
+    private static void requireNoSnapshot(Grant grant) {
+        try {
+            OldSnapshot.requireNone(grant);
+        } catch (RuntimeException e) {
+            throw JoinedLocks.current().refuse(e);
         }
-        if (lock.isLastLevel()) beforeRelease(lock);
     }
 
-    /** The warning waits for the commit, because nothing else tells this unlock from a correct one in afterCommit(). */
-    private void beforeRelease(ThreadLock lock) {
-        if (!SpringThread.canWrite()) return;
-        if (isStrict) {
-            keepEarlierLock(lock);
-        } else {
-            warnings.warnAtCommit(
-                    caller() + " unlocks before its transaction commits, which can lose updates" + REMEDY);
-        }
+    /** Returns the error with which the unlock must end, or null. */
+    RuntimeException beforeUnlock(ThreadLock lock) {
+        RuntimeException refusal = LateWrites.undo(lock.grant());
+        if (lock.isLastLevel() && SpringThread.canWrite()) keepEarlierLock(lock);
+        return refusal;
     }
 
     /** If a lock from before the transaction has no guard there, it must still be held at the commit. */

@@ -2,20 +2,20 @@
 package holdfast;
 
 import java.sql.Connection;
-import java.util.HashSet;
 import java.util.List;
-import java.util.Set;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
-import java.util.function.Consumer;
 import org.springframework.transaction.TransactionSystemException;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /** The transaction that Spring has bound to the calling thread. This class needs only spring-tx. */
 final class SpringThread implements Framework.Managed {
-    private static final TransactionSynchronization GUARDED = new TransactionSynchronization() {};
-    private static final AtomicBoolean MUST_WARN_OF_SAVEPOINTS = new AtomicBoolean(!SpringSavepoints.ARE_REPORTED);
+    private static final TransactionSynchronization GUARDED = new TransactionSynchronization() {
+        @Override
+        public void beforeCommit(boolean readOnly) {
+            if (!readOnly) Sessions.requireCacheBypass();
+        }
+    };
 
     private SpringThread() {}
 
@@ -120,47 +120,5 @@ final class SpringThread implements Framework.Managed {
     @Override
     public List<Object> unsentWrites() {
         return Sessions.unsentWrites();
-    }
-
-    @Override
-    public void atEnd(Consumer<Boolean> action) {
-        if (MUST_WARN_OF_SAVEPOINTS.getAndSet(false)) {
-            String text = "before Spring 6.2, the mark of store.once survives a rollback to a savepoint, except under "
-                    + "NESTED with the starter on Boot 3.2 or 3.3; upgrade Spring, or use SpringGuards.onceIn";
-            System.getLogger("holdfast").log(System.Logger.Level.WARNING, text);
-        }
-        for (Connection connection : connections()) SpringConnections.checkBeforeCommit(connection);
-        TransactionSynchronizationManager.registerSynchronization(new End(action));
-    }
-
-    private static final class End implements SpringSavepoints {
-        private final Consumer<Boolean> action;
-        private final Set<Object> laterSavepoints = new HashSet<>();
-        private boolean hasRun;
-
-        End(Consumer<Boolean> action) {
-            this.action = action;
-        }
-
-        @Override
-        public void savepoint(Object savepoint) {
-            laterSavepoints.add(savepoint);
-        }
-
-        @Override
-        public void savepointRollback(Object savepoint) {
-            if (!laterSavepoints.contains(savepoint)) run(false);
-        }
-
-        @Override
-        public void afterCompletion(int status) {
-            run(status == STATUS_COMMITTED);
-        }
-
-        private void run(boolean isCommitted) {
-            if (hasRun) return;
-            hasRun = true;
-            action.accept(isCommitted);
-        }
     }
 }

@@ -121,7 +121,6 @@ public final class SpringTransaction extends Transaction {
         requireNotRollbackOnly();
         SpringConnections.requireNoSecondConnection(dataSource);
         Sessions.requireInTransaction();
-        Sessions.requireCacheBypass();
         entities.requireNoLostChange();
         if (Libraries.HAS_MYBATIS) MyBatisSessions.flush();
         if (!locks.terms.isGuarded()) locks.grants.forEach(SpringUnguarded::requireHeld);

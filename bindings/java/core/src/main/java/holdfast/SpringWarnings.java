@@ -6,46 +6,13 @@ import java.lang.System.Logger.Level;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
-import org.springframework.transaction.support.TransactionSynchronization;
-import org.springframework.transaction.support.TransactionSynchronizationManager;
 
-/** Warns once of each place where an application's locks and transactions can lose updates. */
+/** Finds the place in the application that a message is about, and warns once of each. */
 final class SpringWarnings {
     private final Set<String> seen = ConcurrentHashMap.newKeySet();
 
     void warn(String text) {
-        warnOnceFor(text, text);
-    }
-
-    void warnOnceFor(String subject, String text) {
-        if (seen.add(subject)) System.getLogger("holdfast").log(Level.WARNING, text);
-    }
-
-    void warnAtCommit(String problem) {
-        TransactionSynchronizationManager.registerSynchronization(new AtCommit(this, inTransaction(problem)));
-    }
-
-    /** Spring keeps its callbacks in a set, so a loop of unlocks adds only one. */
-    private record AtCommit(SpringWarnings warnings, String text) implements TransactionSynchronization {
-        @Override
-        public void beforeCommit(boolean readOnly) {
-            warnings.warn(text);
-        }
-    }
-
-    /** Call it for a lock that is younger than its transaction. It asks the server only once for each place. */
-    void checkIsolation() {
-        String place = inTransaction(caller());
-        Integer level = TransactionSynchronizationManager.getCurrentTransactionIsolationLevel();
-        if (!seen.add(place + " at " + level) || !OldSnapshot.isPossible()) return;
-        warn(place + " locks inside a transaction whose snapshot may be older than the lock. That can lose the update "
-                + "of a holder without a guard, such as Redisson or a statement in autocommit" + Jdbc.READ_COMMITTED);
-    }
-
-    /** The transaction's name tells apart the places that share a helper. */
-    private static String inTransaction(String text) {
-        String name = TransactionSynchronizationManager.getCurrentTransactionName();
-        return name == null ? text : "In " + name + ", " + text;
+        if (seen.add(text)) System.getLogger("holdfast").log(Level.WARNING, text);
     }
 
     static String caller() {

@@ -17,8 +17,8 @@ final class SqlErrors {
     static final String REPEAT = "; roll back and repeat the transaction";
     private static final String NAME_IN_USE = "; another transaction uses this name, and is slow or frozen";
     private static final String TAKE_OVER =
-            "; if take-over is off, holdfast_take_over() lets the next holder of a lock end it; if it is on, "
-                    + "lock a name beside each key, or end that transaction by hand: see docs/operation/take-over.md";
+            "; if that transaction is stuck, end it by hand, or let holdfast_take_over() end the silent holders of "
+                    + "transaction locks: see docs/operation/take-over.md";
     private static final String WITHOUT_GUARDS = Framework.CURRENT.adviceWithoutGuards();
     private static final String GRANT =
             "; grant this account the rights that docs/operation/schema.md lists" + WITHOUT_GUARDS;

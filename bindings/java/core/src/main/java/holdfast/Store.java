@@ -24,7 +24,6 @@ import java.util.concurrent.atomic.AtomicBoolean;
 public final class Store implements AutoCloseable {
     private final ThreadLocal<Holds> holds = ThreadLocal.withInitial(Holds::new);
     private final HeldPermits heldPermits = new HeldPermits();
-    private final HostZone hostZone = new HostZone();
     private final AtomicBoolean hasWarnedOfOwnGrant = new AtomicBoolean();
     private final Agents agents;
     /** The names whose holders this store is removing now. */
@@ -287,17 +286,11 @@ public final class Store implements AutoCloseable {
      * catches an {@link InterruptedException}, it must throw or set the thread's interrupt flag again, or else it
      * counts as done.
      *
-     * <p>If the work writes in an open transaction of Spring or of {@link Transactions}, the lock is held until that
-     * transaction ends, and the work is marked done only if the transaction commits. Until then, this thread waits at
-     * most 10 s for other locks by default. Holdfast cannot see a transaction that you commit yourself, so commit such
-     * a transaction inside the work.
-     *
-     * <p>For work that writes to a database, prefer {@link Transactions#once}, whose mark commits together with the
-     * writes. This call is for all other work.
-     *
-     * <p>Work that has written nothing in the open transaction, such as a payment through a gateway, is marked at once,
-     * so a rollback does not cause a second payment. While a mark waits for the commit, the thread gets
-     * {@code HF_ETRANSACTION} if it asks for a lock of the same name, or for another period of the same job.
+     * <p>This call is for work outside a database, such as a payment through a gateway. Inside a transaction, it marks
+     * the work at once, so a rollback does not cause a second payment. If the work writes in an open transaction of
+     * Spring or of {@link Transactions}, the call and that transaction's commit fail with {@code HF_ETRANSACTION}.
+     * Holdfast cannot see a transaction that you commit yourself. For work that writes to a database, use
+     * {@link Transactions#once} or {@link Jdbc#onceIn}, whose mark commits together with the writes.
      *
      * @param <E> the checked exception of the work
      * @param name the name of the work
@@ -345,6 +338,7 @@ public final class Store implements AutoCloseable {
      * @return the holders of a moment ago, without the waiters. The list is empty if the name is free
      */
     public List<Holder> holders(String name) {
+        Names.check(name);
         Reply reply = ask(Map.of("op", "holders", "names", List.of(name)));
         List<Map<String, Object>> entries = reply.list("holders");
         return entries.stream().map(Reply::new).map(Holder::of).toList();
@@ -425,14 +419,12 @@ public final class Store implements AutoCloseable {
     Grant acquire(String op, Collection<String> names, Map<String, Object> options) throws InterruptedException {
         Map<String, Object> request = new HashMap<>(options);
         if (op.equals("once")) names.forEach(Framework.CURRENT::beforeOnce);
-        PendingMark.limitWait(this, names, request);
+        if (op.equals("once") && request.get("every") instanceof String every && !request.containsKey("zone")) {
+            HostZone.check(every);
+        }
         if (!request.containsKey("wait")) warnOfOwnGrant(names);
         Acquisition acquisition = new Acquisition(agents, op, names, request);
-        Grant grant = CountedAcquire.around(this, names, () -> awaitAndWatch(acquisition, names));
-        if (grant.period() != null && !options.containsKey("zone")) {
-            hostZone.check(grant.names.get(0), (String) options.get("every"), grant.period());
-        }
-        return grant;
+        return CountedAcquire.around(this, names, () -> awaitAndWatch(acquisition, names));
     }
 
     /** Tries once for mutexes that serve Holdfast itself, and that neither the metrics nor the log show. */

@@ -26,8 +26,8 @@ record TakeOver(Tally tally, List<String> names) {
     /** In milliseconds, how long a call waits for a look through a pool, which its fellow waiters may fill. */
     static final long PATIENCE = 1000;
 
-    private static final String ENDED = "if take-over is on, it may have ended this transaction because it was silent: "
-            + "see docs/operation/take-over.md";
+    private static final String ENDED =
+            "take-over may have ended this transaction because it was silent: " + "see docs/operation/take-over.md";
     private static final Pattern REPORT = Pattern.compile("take-over has ended[^;\\n]*");
 
     /** Each future tells whether its look has ended a holder. */
@@ -70,13 +70,17 @@ record TakeOver(Tally tally, List<String> names) {
         if (report.find()) note(report.group());
     }
 
+    static boolean isReportedIn(HoldfastException error) {
+        return REPORT.matcher(error.getMessage()).find();
+    }
+
     private void note(String report) {
         tally.count(Figure.TAKE_OVERS);
         String line = report + ", while this program waited for " + Names.show(names);
         System.getLogger("holdfast").log(Level.WARNING, line);
     }
 
-    /** Tells whether a call on MySQL has waited in vain while take-over is on. */
+    /** Tells whether a call on MySQL has waited in vain, and should look for a silent holder. */
     static boolean isAskedFor(HoldfastException error) {
         return error.getCause() instanceof SQLException cause && "45205".equals(cause.getSQLState());
     }

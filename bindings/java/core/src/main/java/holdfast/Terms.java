@@ -15,7 +15,6 @@ final class Terms {
     private static final Set<String> OF_LOCKS =
             Set.of("wait", "fair", "lease", Option.FIRM, "maxHold", "minHold", "note");
     private static final long KEEP_MIN = 100;
-    private static final int NAMES_MAX = 1000;
 
     final List<String> names;
     /** Null for a call without a key. */
@@ -26,24 +25,27 @@ final class Terms {
 
     private final Map<String, Object> options;
     private final Set<String> joinedNames = new HashSet<>();
+    /** The end of all waits, which the time of the work postpones. It is null without a limit. */
+    private Deadline limit;
 
     Terms(Collection<String> names, Mark mark, Map<String, Object> options) {
         this.names = List.copyOf(names);
         this.mark = mark;
         this.options = options;
+        limit = Database.limitOf(options);
         boolean hasLock = !names.isEmpty() || options.containsKey(Option.LOCK_IN);
         require(hasLock || mark != null, "a transaction needs the name of a lock, or a key");
-        require(this.names.stream().allMatch(Utf8::canEncode), "the name of a lock has a lone surrogate");
+        this.names.forEach(Names::check);
         options.keySet().forEach(this::checkOption);
         require(mark == null || mark.keep() >= KEEP_MIN, "keep must be at least 100 ms");
         require(retries() >= 0, "retries must not be negative");
     }
 
     private void checkOption(String name) {
-        String option = "the option " + name;
+        String option = "the option " + (name.equals(Option.REQUEST) ? "request" : name);
         switch (name) {
             case "wait", "retries", Option.CALLED, Option.LOCK_IN, Option.UNGUARDED, Option.REFRESH -> {}
-            case "request", "keep", "every" -> require(mark != null, option + " needs a key; call once()");
+            case Option.REQUEST, "keep", "every" -> require(mark != null, option + " needs a key; call once()");
             case "zone", "offset", "period", "tries" -> require(isPeriodic(), option + " needs the option every");
             default -> {
                 require(OF_LOCKS.contains(name), option + " does not apply to a transaction");
@@ -94,8 +96,14 @@ final class Terms {
         return options.get(option) instanceof Long limit && limit > 0 ? limit : Long.MAX_VALUE;
     }
 
+    /** Returns how long the next wait in the database may last, in milliseconds. */
     long databaseWait() {
-        return (Long) options.getOrDefault("wait", Database.WAIT);
+        return limit == null ? Database.WAIT : limit.rest();
+    }
+
+    /** Adds milliseconds to the limit, for time that was no wait. */
+    void postponeLimit(long millis) {
+        if (limit != null) limit = new Deadline(limit.from(), limit.millis() + millis);
     }
 
     /** Returns the request for the transaction locks of one attempt, or null if the call has none. */
@@ -118,26 +126,35 @@ final class Terms {
     boolean noteJoin(Collection<String> joined, Map<String, Object> request) {
         boolean agrees = OF_LOCKS.stream()
                 .allMatch(name -> name.equals("wait") || Objects.equals(options.get(name), request.get(name)));
-        if (!mayRetry || !agrees || names.size() + joinedNames.size() + joined.size() > NAMES_MAX) return false;
+        if (!mayRetry || !agrees || names.size() + joinedNames.size() + joined.size() > Names.COUNT_MAX) return false;
         joinedNames.addAll(joined);
-        options.computeIfPresent("wait", (name, wait) -> Math.max((Long) wait, (Long) request.get(name)));
+        if (options.get("wait") instanceof Long own && request.get("wait") instanceof Long inner && inner > own) {
+            options.put("wait", inner);
+            postponeLimit(inner - own);
+        }
         return true;
     }
 
     /** Returns the options of the agent's "mutex". */
     Map<String, Object> ofMutex() {
-        Map<String, Object> request = new HashMap<>(options);
+        Map<String, Object> request = withRestOfWait();
         request.keySet().removeIf(name -> !OF_LOCKS.contains(name) && !name.equals(Option.REFRESH));
         return request;
     }
 
     /** Returns the options of the agent's "once". */
     Map<String, Object> ofJob() {
-        Map<String, Object> request = new HashMap<>(options);
+        Map<String, Object> request = withRestOfWait();
         if (mark.keep() > Mark.STORE_KEEP_MAX) request.put("keep", Mark.STORE_KEEP_MAX);
         request.remove("retries");
         request.remove(Option.LOCK_IN);
         request.remove(Option.REFRESH);
+        return request;
+    }
+
+    private Map<String, Object> withRestOfWait() {
+        Map<String, Object> request = new HashMap<>(options);
+        if (limit != null) request.put("wait", limit.rest());
         return request;
     }
 

@@ -25,11 +25,12 @@ import java.util.concurrent.locks.Lock;
  * lost lock had no firm lease, and the thread has neither unlocked it nor called {@link #isHeldByCurrentThread} or
  * {@link #getHoldCount}, its next attempt throws {@code Lost}. The attempt after that takes the name anew.
  *
- * <p><b>Transactions.</b> With the Spring Boot starter's {@code holdfast.strict}, a mutex or a write lock that is taken
- * inside a transaction guards that transaction, and its name stays taken until the transaction ends. If such an
- * attempt throws, the {@code unlock()} of a {@code finally} block does nothing, so the caller gets the refusal. A lock
- * also guards the transactions that begin under it. In both modes of the starter, a mutex can re-enter the lock of a
- * {@code @Locked} transaction. That lock keeps its own lease, and still ends with the transaction.
+ * <p><b>Transactions.</b> With the Spring Boot starter, a mutex or a write lock that is taken inside a transaction
+ * guards that transaction, and its name stays taken until the transaction ends. If such an attempt throws, the
+ * {@code unlock()} of a {@code finally} block does nothing, so the caller gets the refusal. A lock also guards the
+ * transactions that begin under it, and they fail if its lease has ended. So unlock each lock, and use
+ * {@link Option#minHold} for a name that is to stay taken. A mutex can re-enter the lock of a {@code @Locked}
+ * transaction. That lock keeps its own lease, and still ends with the transaction.
  *
  * <p><b>Failures.</b> Each method that asks the store throws a {@link HoldfastException} if the store fails, and then
  * has acquired nothing. A thread never waits for a name that it holds through a {@code ThreadLock}, {@link Store#once}
@@ -206,8 +207,9 @@ public final class ThreadLock implements Lock {
         Framework.LockHooks hooks = store.hooks;
         RuntimeException failure = store.holds().failure;
         try {
-            if (hooks != null && mode != Mode.READ) hooks.beforeUnlock(this);
+            RuntimeException refusal = hooks != null && mode != Mode.READ ? hooks.beforeUnlock(this) : null;
             store.holds().leave(name, mode);
+            if (refusal != null) throw refusal;
         } catch (IllegalMonitorStateException e) {
             if (hooks == null || !hooks.hasRefused(failure)) throw withCause(e, failure);
         } catch (HoldfastException.Lost e) {

@@ -94,8 +94,8 @@ public abstract class Transactions<X extends Transaction> {
      * @param names the names of the locks, of which the call takes all or none
      * @param work what to do in the transaction
      * @param options {@link Option#retries}, {@link Option#refresh}, and those of {@link Store#lock}.
-     *     {@link Option#waitAtMost} bounds the wait for the locks, which by default has no limit, and then the wait in
-     *     the database, by default 10 s
+     *     {@link Option#waitAtMost} bounds the sum of all waits. Without it, the wait for the locks has no limit, and
+     *     each wait in the database lasts at most 10 s
      * @return the result of the work, which may be anything
      * @throws E if the work throws it; the transaction is rolled back then
      */
@@ -163,7 +163,7 @@ public abstract class Transactions<X extends Transaction> {
     }
 
     /**
-     * Installs the guards as {@link #installGuards()} does, and then {@linkplain #setTakeOver turns take-over on}.
+     * Installs the guards as {@link #installGuards()} does, and then calls {@link #setTakeOver}.
      *
      * @param takeOver the silence after which the next holder ends a transaction, in whole seconds from 1 s to a day
      */
@@ -177,11 +177,12 @@ public abstract class Transactions<X extends Transaction> {
     }
 
     /**
-     * Lets a later holder of a lock end the transaction of an earlier one that is silent, as when its machine has died.
-     * The setting is stored in the database, and holds for all its clients. Changing it needs the rights of
-     * {@link #installGuards}. It is safe at each start.
+     * Lets a waiter end a silent holder of a transaction lock too, even a healthy one. By default, take-over ends
+     * only a transaction whose store's lock has passed on, after 5 s of silence. The setting is stored in the database,
+     * and holds for all its clients. Changing it needs the rights of {@link #installGuards}. It is safe at each start.
      *
-     * @param silence how long a transaction must have been silent, in whole seconds up to a day. Zero turns this off
+     * @param silence how long a transaction must have been silent, under either kind of lock, in whole seconds up to a
+     *     day. Zero restores the defaults
      */
     public void setTakeOver(Duration silence) {
         requireNoTransaction("setTakeOver()");
@@ -189,8 +190,8 @@ public abstract class Transactions<X extends Transaction> {
     }
 
     /**
-     * Deletes expired marks, and guards that were unused for 8 days. Call it daily. Inside a transaction, it fails with
-     * {@code HF_ETRANSACTION}.
+     * Deletes all expired marks, and guards that were unused for 8 days. Ordinary calls do that by themselves, a few
+     * rows at a time. Inside a transaction, it fails with {@code HF_ETRANSACTION}.
      */
     public void pruneGuards() {
         requireNoTransaction("pruneGuards()");
@@ -234,16 +235,16 @@ public abstract class Transactions<X extends Transaction> {
             } catch (HoldfastException e) {
                 if (!attempt.allowsRetry(e)) throw e;
             }
-            pause(retries);
+            pause(retries, terms.databaseWait());
             Tally.of(store).count(Figure.TX_RETRIED);
         }
     }
 
     /** A random pause keeps two callers that have conflicted from meeting again. */
-    private void pause(int retries) {
+    private void pause(int retries, long limit) {
         long longest = Math.min(PAUSE_STEP * (retries + 1L), PAUSE_MAX);
         try {
-            Thread.sleep(ThreadLocalRandom.current().nextLong(longest) + 1);
+            Thread.sleep(Math.min(ThreadLocalRandom.current().nextLong(longest) + 1, limit));
         } catch (InterruptedException e) {
             Tally.of(store).count(Figure.TX_FAILED);
             throw HoldfastException.interrupted("the pause before a retry", e);

@@ -7,8 +7,8 @@ import java.sql.SQLException;
 import java.util.List;
 
 /**
- * Tells whether the work of {@link Store#once} has written in the transaction around it. Then its mark must wait for
- * the commit. Other work, such as a payment through a gateway, is marked at once, or a rollback would repeat it.
+ * Tells whether a step has written in the transaction around it. A lock or a store's mark for other work, such as a
+ * payment through a gateway, need not follow that transaction.
  */
 final class WriteWatch {
     private static final long UNKNOWN = -1;
@@ -18,12 +18,21 @@ final class WriteWatch {
             "SHOW SESSION STATUS WHERE Variable_name REGEXP '^Com_(insert|update|delete|replace|load)'";
 
     /** Null outside a transaction. */
-    final OpenTransaction transaction = OpenTransaction.current();
+    final OpenTransaction transaction;
 
-    private final Writes before = writes();
+    private final Writes before;
 
     /** The count of a connection is UNKNOWN on another database, and in a transaction that has failed. */
     private record Writes(List<Long> counts, List<Object> unsent) {}
+
+    WriteWatch() {
+        this(OpenTransaction.current());
+    }
+
+    WriteWatch(OpenTransaction transaction) {
+        this.transaction = transaction;
+        before = writes();
+    }
 
     boolean hasWritten() {
         return transaction != null && !writes().equals(before);

@@ -31,10 +31,11 @@ package holdfast;
  *     the API                       SpringTransactions, SpringTransaction, SpringGuards
  *     for the starter               SpringLocks, SpringLockIn, SpringSavepoints
  *     locks inside a transaction    JoinedLocks, OuterLocks, InnerWaits, EarlyClose, OldSnapshot, SpringUnguarded
+ *     locks after its end           LateWrites
  *     the commit                    SpringCommit, SpringProof, SpringRows, SpringHooks
  *     the thread's transaction      SpringThread, SpringConnections, Routers, RouteWatch
  *     the answers to Framework      SpringFramework, SpringLockHooks
- *     warnings                      SpringWarnings, SpringSeata
+ *     other mistakes                SpringWarnings, SpringSeata
  *
  * The sessions of ORMs, whose caches a lock makes stale
  *     all sessions of a thread      Sessions, SpringRefreshes, EarlierEntities
@@ -50,14 +51,14 @@ package holdfast;
  *     the API                       Store, Grant, Holder, ThreadLock, ThreadReadWriteLock, Permits
  *     one acquire                   CountedAcquire, Acquisition
  *     who holds what                Holds, Hold, Mode, HeldPermits
- *     once and periodic jobs        Once, PendingMark, WriteWatch, HostZone
+ *     once and periodic jobs        Once, WriteWatch, HostZone
  *
  * Guards, marks and transaction locks in an open transaction
  *     the API                       Jdbc
  *     guards and marks              OnceIn, Scope, Witness
  *     transaction locks             LockIn, LockedRows, TransactionOwner
  *     protected tables on MySQL     Permission
- *     take-over                     TakeOver
+ *     take-over and pruning         TakeOver, Sweep
  *
  * The application's database
  *     statements and errors         Database, Savepoint, Packets, Schema, SqlErrors

@@ -72,7 +72,7 @@ class SendingTest {
                     .orElseThrow();
             MetricsInOwnJvm.signal(agent, "STOP");
             try {
-                for (int i = 0; i < 40; i++) interruptWait(store, "x".repeat(3000));
+                for (int i = 0; i < 120; i++) interruptWait(store, "x".repeat(1000));
             } finally {
                 MetricsInOwnJvm.signal(agent, "CONT");
             }

@@ -153,6 +153,8 @@ class StoreTest {
         try {
             for (String zone : List.of("Pacific/Kiritimati", "Pacific/Pago_Pago", "GMT+14:00")) {
                 TimeZone.setDefault(TimeZone.getTimeZone(zone));
+                assertCode("HF_EINVALID", () -> store.once(zone, Grant::period, Option.every("day")));
+                store.once("hourly " + zone, Grant::period, Option.every("1h"));
                 String before = LocalDate.now().toString();
                 String label = store.once(zone, Grant::period, Option.every("day"), Option.jvmZone());
                 String after = LocalDateTime.now().plusSeconds(5).toLocalDate().toString();
@@ -161,5 +163,16 @@ class StoreTest {
         } finally {
             TimeZone.setDefault(original);
         }
+    }
+
+    @Test
+    void aPayloadMayHaveAnySizeButANameMayNot() throws Exception {
+        Option payload = Option.request(new byte[5_000_000]);
+        assertEquals("first", store.once("a", grant -> "first", payload, Option.note("n".repeat(5_000_000))));
+        assertEquals("first", store.once("a", grant -> "again", payload));
+        assertCode("HF_MISMATCH", () -> store.once("a", grant -> "again", Option.request(new byte[5_000_001])));
+        String message = assertThrows(HoldfastException.class, () -> store.lock("n".repeat(5_000_000)))
+                .getMessage();
+        assertTrue(message.contains("1,024 bytes") && message.length() < 300, message);
     }
 }

@@ -6,7 +6,7 @@ import org.springframework.stereotype.Service;
 import org.springframework.transaction.annotation.Transactional;
 
 /**
- * The two guarded transactions of a settlement. Each enters its caller's lock again. Strict mode would guard them
+ * The two guarded transactions of a settlement. Each enters its caller's lock again. The starter would guard them
  * without the annotation too, but would take 50 seconds longer to end the transaction of a frozen instance.
  */
 @Service

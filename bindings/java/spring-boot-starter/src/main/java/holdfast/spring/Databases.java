@@ -11,32 +11,25 @@ import java.sql.SQLException;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.ThreadLocalRandom;
-import java.util.concurrent.TimeUnit;
 import javax.sql.DataSource;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.springframework.beans.factory.BeanCreationException;
 import org.springframework.beans.factory.BeanCurrentlyInCreationException;
-import org.springframework.beans.factory.DisposableBean;
 import org.springframework.beans.factory.ObjectProvider;
-import org.springframework.scheduling.concurrent.CustomizableThreadFactory;
 import org.springframework.transaction.CannotCreateTransactionException;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.util.Assert;
 import org.springframework.util.ReflectionUtils;
 
-/** The databases in which the application guards its transactions. It installs their schema, and prunes them. */
-final class Databases implements DisposableBean {
+/** The databases in which the application guards its transactions. It installs or checks their schema. */
+final class Databases {
     private static final Log LOG = LogFactory.getLog(Databases.class);
 
     private final Store store;
     private final HoldfastProperties.Guards properties;
     private final ObjectProvider<Migrations> migrations;
     private final Map<PlatformTransactionManager, SpringTransactions> byManager = new IdentityHashMap<>();
-    private final ScheduledExecutorService pruner;
 
     /** A lazy bean that Spring Boot creates only after Flyway, Liquibase and its own scripts have run. */
     static final class Migrations {}
@@ -46,9 +39,6 @@ final class Databases implements DisposableBean {
         this.store = store;
         this.properties = properties;
         Assert.state(properties.isEnabled() || !changesSchema(), WithoutGuards.NO_SCHEMA);
-        CustomizableThreadFactory threads = new CustomizableThreadFactory("holdfast-prune-");
-        threads.setDaemon(true);
-        pruner = Executors.newSingleThreadScheduledExecutor(threads);
     }
 
     /** Throws IllegalArgumentException if the manager has no data source. */
@@ -68,12 +58,29 @@ final class Databases implements DisposableBean {
         }
     }
 
-    /** The application may never lock in this manager's transactions, so a failure does not stop it. */
-    void prepareIfPossible(PlatformTransactionManager manager) {
-        try {
-            transactionsOf(manager);
-        } catch (RuntimeException e) {
-            LOG.warn("Cannot prepare the guards of a transaction manager: " + e.getMessage());
+    /** The application may never lock in a manager's transactions, so a failure does not stop it. */
+    void installIfAsked(Iterable<PlatformTransactionManager> managers) {
+        if (!changesSchema()) return;
+        for (PlatformTransactionManager manager : managers) {
+            try {
+                transactionsOf(manager);
+            } catch (RuntimeException e) {
+                LOG.warn("Cannot install the schema for a transaction manager: " + e.getMessage());
+            }
+        }
+    }
+
+    /** Fails if a database that the annotations or the beans use lacks the schema. */
+    void requireSchemas() {
+        List<PlatformTransactionManager> managers;
+        synchronized (byManager) {
+            managers = List.copyOf(byManager.keySet());
+        }
+        if (managers.isEmpty() || !properties.isEnabled() || properties.isInstall()) return;
+        migrate();
+        for (PlatformTransactionManager manager : managers) {
+            if (isInMemory(manager)) continue;
+            Targets.known(dataSourceOf(manager), properties.getTargets()).forEach(SpringLocks::requireSchema);
         }
     }
 
@@ -93,12 +100,8 @@ final class Databases implements DisposableBean {
 
     private SpringTransactions prepare(PlatformTransactionManager manager) {
         SpringTransactions transactions = new SpringTransactions(store, manager, dataSourceOf(manager));
-        if (!properties.isEnabled() || isInMemory(manager)) return transactions;
-        if (changesSchema()) targetsOf(manager).forEach(each -> changeSchema(new JdbcTransactions(each)));
-        long interval = properties.getPruneInterval().toMillis();
-        if (interval > 0) {
-            long first = ThreadLocalRandom.current().nextLong(interval); // instances that start together prune apart
-            pruner.scheduleWithFixedDelay(() -> prune(manager), first, interval, TimeUnit.MILLISECONDS);
+        if (changesSchema() && !isInMemory(manager)) {
+            targetsOf(manager).forEach(each -> changeSchema(new JdbcTransactions(each)));
         }
         return transactions;
     }
@@ -116,29 +119,11 @@ final class Databases implements DisposableBean {
         return Targets.of(dataSourceOf(manager), properties.getTargets());
     }
 
-    /** One tenant's failure must not keep the others from being pruned. */
-    private void prune(PlatformTransactionManager manager) {
-        tryToPrune(() -> targetsOf(manager).forEach(each -> tryToPrune(new JdbcTransactions(each)::pruneGuards)));
-    }
-
-    private static void tryToPrune(Runnable step) {
-        try {
-            step.run();
-        } catch (RuntimeException e) {
-            LOG.warn("Cannot prune the guards; holdfast.guards.prune-interval=0 turns that off: " + e.getMessage());
-        }
-    }
-
     /** The managers for JDBC, JPA and Hibernate all have this getter, but no common type that declares it. */
     static DataSource dataSourceOf(PlatformTransactionManager manager) {
         Method getter = ReflectionUtils.findMethod(manager.getClass(), "getDataSource");
         if (getter != null && ReflectionUtils.invokeMethod(getter, manager) instanceof DataSource found) return found;
         throw new IllegalArgumentException(manager.getClass().getName() + " has no DataSource, so its transactions "
                 + "cannot be guarded; lock in a method without @Transactional, which calls the transactional one");
-    }
-
-    @Override
-    public void destroy() {
-        pruner.shutdownNow();
     }
 }

@@ -29,6 +29,13 @@ final class ForeignTransactions {
         return ADVICE.matcher(type.getSimpleName()).matches();
     }
 
+    /** Throws IllegalArgumentException if the method begins a transaction that can have neither a guard nor a mark. */
+    static void requireNoneOn(Method method) {
+        if (!Methods.has(method, "com.baomidou.dynamic.datasource.annotation.DSTransactional")) return;
+        throw new IllegalArgumentException("@DSTransactional can have no guard and no mark; use @TransactionLock or "
+                + "Spring's @Transactional, or give up the guards with holdfast.guards.enabled=false");
+    }
+
     /** Tells whether the thread is inside {@code @DSTransactional}. */
     static boolean isOpen() {
         return CURRENT_ID != null && ReflectionUtils.invokeMethod(CURRENT_ID, null) != null;

@@ -66,26 +66,20 @@ public class HoldfastAutoConfiguration {
     @Bean
     @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
     static LockPostProcessor holdfastPostProcessor(ConfigurableListableBeanFactory beans, Environment environment) {
-        return new LockPostProcessor(beans, new Mistakes(environment), Translation.of(environment));
+        return new LockPostProcessor(beans, Switches.of(environment), Translation.of(environment));
     }
 
     @Bean
     @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
     static TransactionWatch holdfastTransactionWatch(Environment environment) {
-        return new TransactionWatch(new Mistakes(environment));
+        return new TransactionWatch(Switches.of(environment));
     }
 
-    /** A transaction may get a guard even if no annotation names its manager: in strict mode, or by a joining call. */
+    /** A transaction that begins under a lock gets a guard, even if no annotation names its manager. */
     @Bean
-    SmartInitializingSingleton holdfastStrictDatabases(
-            HoldfastProperties properties,
-            ObjectProvider<Databases> databases,
-            ObjectProvider<PlatformTransactionManager> managers) {
-        return () -> {
-            boolean installsTheOnlyOne =
-                    properties.getGuards().isInstall() && managers.stream().count() == 1;
-            if (properties.isStrict() || installsTheOnlyOne) managers.forEach(databases.getObject()::prepareIfPossible);
-        };
+    SmartInitializingSingleton holdfastInstaller(
+            ObjectProvider<Databases> databases, ObjectProvider<PlatformTransactionManager> managers) {
+        return () -> databases.getObject().installIfAsked(managers);
     }
 
     @Bean(RUNNERS)
@@ -95,7 +89,7 @@ public class HoldfastAutoConfiguration {
             Environment environment,
             TransactionWatch watch,
             ObjectProvider<ResultJson> json) {
-        return new Runners(store, databases, new Mistakes(environment), watch.outer, json);
+        return new Runners(store, databases, Switches.of(environment), watch.outer, json);
     }
 
     @Bean

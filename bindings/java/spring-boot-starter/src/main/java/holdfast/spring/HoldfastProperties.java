@@ -7,8 +7,8 @@ import java.util.List;
 import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.boot.convert.DurationUnit;
 
-/** The properties that begin with {@code holdfast}. */
-@ConfigurationProperties("holdfast")
+/** The properties that begin with {@code holdfast}. An unknown one keeps the application from starting. */
+@ConfigurationProperties(prefix = "holdfast", ignoreUnknownFields = false)
 public class HoldfastProperties {
     /**
      * URL of the store that keeps the locks, such as redis://cache:6379, or memory: in a test. The value
@@ -25,12 +25,6 @@ public class HoldfastProperties {
 
     /** Whether to refuse SQLite and the store in memory, which exclude no other machine. */
     private boolean requireShared;
-
-    /**
-     * Whether to refuse a call from the same bean, to guard each transaction under a lock, and to keep a lock until its
-     * transaction ends. Turn it on: without it, each such place only gets one warning.
-     */
-    private boolean strict;
 
     /**
      * Whether a lock keeps the check of JPA's Version, and the loaded collections, for each entity whose class is not
@@ -110,20 +104,6 @@ public class HoldfastProperties {
      */
     public void setRequireShared(boolean requireShared) {
         this.requireShared = requireShared;
-    }
-
-    /** {@return whether the usual mistakes with locks are made safe or refused} */
-    public boolean isStrict() {
-        return strict;
-    }
-
-    /**
-     * Sets {@code holdfast.strict}.
-     *
-     * @param strict whether the usual mistakes with locks are made safe or refused
-     */
-    public void setStrict(boolean strict) {
-        this.strict = strict;
     }
 
     /** {@return whether a busy lock or a conflict is reported as Spring's exception} */
@@ -215,7 +195,7 @@ public class HoldfastProperties {
         return guards;
     }
 
-    /** The upkeep of the guards' tables, in each database that an annotation or the bean of transactions uses. */
+    /** The guards' schema, in each database that an annotation or the bean of transactions uses. */
     public static class Guards {
         /**
          * Whether the transactions under a lock send guards. Turn it off only if the database can have no stored
@@ -230,18 +210,16 @@ public class HoldfastProperties {
         private boolean install;
 
         /**
-         * How long a holder's transaction must be silent before a caller that wants its lock ends it, such as 30s. That
-         * also ends a healthy holder of a transaction lock. Zero turns it off. It is stored in the database at
-         * start-up, for all clients. By default, the database keeps its setting.
+         * How long the holder of a transaction lock must be silent before a waiter ends its transaction, such as 30s.
+         * That also ends a healthy holder. It replaces the 5 seconds that apply to the holder of a store's lock, and
+         * zero restores the defaults. It is stored in the database at start-up, for all clients. By default, the
+         * database keeps its setting.
          */
         @DurationUnit(ChronoUnit.SECONDS)
         private Duration takeOver;
 
-        /** Time between two deletions of expired marks and unused guards. Zero turns them off. */
-        private Duration pruneInterval = Duration.ofHours(6);
-
         /**
-         * Keys of a routing data source whose databases are installed and pruned, or * for all. By default, only the
+         * Keys of a routing data source whose databases are installed and checked, or * for all. By default, only the
          * database that it chooses without a tenant.
          */
         private List<String> targets = List.of();
@@ -263,7 +241,7 @@ public class HoldfastProperties {
             this.enabled = enabled;
         }
 
-        /** {@return the keys of a routing data source whose databases are installed and pruned} */
+        /** {@return the keys of a routing data source whose databases are installed and checked} */
         public List<String> getTargets() {
             return targets;
         }
@@ -271,7 +249,7 @@ public class HoldfastProperties {
         /**
          * Sets {@code holdfast.guards.targets}.
          *
-         * @param targets the keys of a routing data source whose databases are installed and pruned, or "*" for all
+         * @param targets the keys of a routing data source whose databases are installed and checked, or "*" for all
          */
         public void setTargets(List<String> targets) {
             this.targets = targets;
@@ -299,24 +277,10 @@ public class HoldfastProperties {
         /**
          * Sets {@code holdfast.guards.take-over}.
          *
-         * @param takeOver the silence after which the next holder ends a transaction, or zero for never
+         * @param takeOver the silence after which the next holder ends a transaction, or zero for the defaults
          */
         public void setTakeOver(Duration takeOver) {
             this.takeOver = takeOver;
-        }
-
-        /** {@return the time between two deletions of expired rows, or zero for none} */
-        public Duration getPruneInterval() {
-            return pruneInterval;
-        }
-
-        /**
-         * Sets {@code holdfast.guards.prune-interval}.
-         *
-         * @param pruneInterval the time between two deletions of expired rows, or zero for none
-         */
-        public void setPruneInterval(Duration pruneInterval) {
-            this.pruneInterval = pruneInterval;
         }
     }
 }

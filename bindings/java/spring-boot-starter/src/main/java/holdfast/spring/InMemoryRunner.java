@@ -21,12 +21,11 @@ final class InMemoryRunner extends PlainRunner {
     InMemoryRunner(
             Store store,
             SpringLocks locks,
-            Mistakes mistakes,
             Settings settings,
             ResultForm<?> form,
             PlatformTransactionManager manager,
             TransactionAttribute attribute) {
-        super(store, locks, mistakes, settings, form);
+        super(store, locks, settings, form);
         this.manager = manager;
         this.attribute = attribute;
     }

@@ -7,6 +7,8 @@ import holdfast.Option;
 import holdfast.SpringLocks;
 import java.time.Duration;
 import java.util.List;
+import org.apache.commons.logging.Log;
+import org.apache.commons.logging.LogFactory;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
@@ -14,14 +16,10 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
  * Runs a method inside its caller's transaction. Another runner takes the call if that transaction is absent or has
  * completed, or if the method has REQUIRES_NEW.
  */
-record JoiningRunner(
-        SpringLocks locks,
-        Mistakes mistakes,
-        OuterTransactions outer,
-        Settings settings,
-        boolean requiresNew,
-        Runner alone)
+record JoiningRunner(SpringLocks locks, OuterTransactions outer, Settings settings, boolean requiresNew, Runner alone)
         implements Runner {
+    private static final Log LOG = LogFactory.getLog(JoiningRunner.class);
+
     @Override
     public Object manager() {
         return alone.manager();
@@ -51,7 +49,7 @@ record JoiningRunner(
             return OuterTransactions.suspend(completed, () -> runAlone(call));
         } catch (HoldfastException.Busy e) {
             if (!call.hasBegun() && settings.whenBusy != Settings.WhenBusy.SKIP && locks.keepsAny()) {
-                mistakes.warn(name() + " has waited in vain while a completed transaction kept its locks, for which "
+                LOG.warn(name() + " has waited in vain while a completed transaction kept its locks, for which "
                         + "the holder may be waiting; make the listener @Async, or give all keys to the outer call");
             }
             throw e;
@@ -67,16 +65,12 @@ record JoiningRunner(
     }
 
     private Object runAlone(Call call) throws Exception {
-        if (ForeignTransactions.isOpen()) reportForeignTransaction();
+        if (ForeignTransactions.isOpen()) {
+            throw refusal(name() + " was called inside @DSTransactional, which can roll back after the release and "
+                    + "the mark; use @TransactionLock, or call it outside that transaction");
+        }
         call.ownsTransaction = manager() != null;
         return alone.run(call);
-    }
-
-    /** Only strict mode refuses, since work that writes nothing there, such as a payment, is correct. */
-    private void reportForeignTransaction() {
-        String text = name() + " was called inside @DSTransactional, which can roll back after the release and "
-                + "the mark; move the annotation to the method that begins that transaction";
-        mistakes.report(text, JoiningRunner::refusal);
     }
 
     private Object joinAndRun(Call call) throws Exception {

@@ -6,13 +6,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import java.lang.reflect.Method;
 import java.util.Arrays;
 import java.util.Collection;
-import java.util.HashSet;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Collectors;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.springframework.beans.DirectFieldAccessor;
 import org.springframework.beans.factory.BeanFactory;
 import org.springframework.context.expression.BeanFactoryResolver;
@@ -43,7 +41,6 @@ import org.springframework.util.CollectionUtils;
  * arbitrary object into an address that differs on each machine. This class refuses all three.
  */
 final class Key {
-    private static final Log LOG = LogFactory.getLog(Key.class);
     private static final ParameterNameDiscoverer PARAMETERS = new DefaultParameterNameDiscoverer();
     private static final String QUOTES = "put text into single quotes, as in \"'order:' + #id\"";
 
@@ -53,15 +50,15 @@ final class Key {
     /** All calls share it, so that it keeps its cache of getters. */
     private final List<PropertyAccessor> accessors = List.of(new ReflectivePropertyAccessor());
 
-    private final AtomicBoolean hasWarned = new AtomicBoolean();
-    private volatile boolean joinsCollection;
+    private final boolean namesLocks;
 
     /** Throws IllegalArgumentException if the expression cannot work for this method. */
-    Key(String text, Method method, BeanFactory beans) {
+    Key(String text, Method method, BeanFactory beans, boolean namesLocks) {
+        this.namesLocks = namesLocks;
         this.method = method;
         this.beans = new BeanFactoryResolver(beans);
         expression = parse(text);
-        checkVariables(expression.getAST(), variables());
+        checkVariables(expression.getAST(), variables().keySet());
         checkWords(expression.getAST());
         checkOperands(expression.getAST());
     }
@@ -70,7 +67,6 @@ final class Key {
     List<String> names(Object[] arguments) {
         try {
             Object value = evaluate(arguments);
-            if (joinsCollection && !hasWarned.getAndSet(true)) warnOfCollection();
             Collection<?> elements = elementsOf(value);
             if (elements == null) return List.of(nameOf(value));
             if (elements.isEmpty()) throw new IllegalArgumentException("it is an empty collection");
@@ -104,9 +100,14 @@ final class Key {
         return expression.getValue(context);
     }
 
-    private void warnOfCollection() {
-        LOG.warn(place() + " joins text with a collection, which gives one name for all its elements, so calls that "
-                + "share only some of them run together; for a lock on each, write \"#ids.!['product:' + #this]\"");
+    /** One name for a whole list would let calls that share only some of its elements run together. */
+    private void checkJoined(Class<?> type) {
+        boolean hasElements =
+                type.isArray() || Collection.class.isAssignableFrom(type) || Map.class.isAssignableFrom(type);
+        if (!namesLocks || !hasElements) return;
+        throw new IllegalArgumentException(
+                "its key joins text with a collection, which gives one name for all elements; "
+                        + "for a lock on each, write \"#ids.!['product:' + #this]\", or else join #ids.toString()");
     }
 
     private IllegalArgumentException failure(RuntimeException cause) {
@@ -149,12 +150,13 @@ final class Key {
         }
     }
 
-    private Set<String> variables() {
+    private Map<String, Class<?>> variables() {
         String[] names = PARAMETERS.getParameterNames(method);
-        Set<String> variables = new HashSet<>(Set.of("#this"));
+        Map<String, Class<?>> variables = new HashMap<>(Map.of("#this", Object.class));
         for (int i = 0; i < method.getParameterCount(); i++) {
-            variables.addAll(List.of("#p" + i, "#a" + i));
-            if (names != null) variables.add("#" + names[i]);
+            Class<?> type = method.getParameterTypes()[i];
+            variables.putAll(Map.of("#p" + i, type, "#a" + i, type));
+            if (names != null) variables.put("#" + names[i], type);
         }
         return variables;
     }
@@ -182,6 +184,7 @@ final class Key {
         for (int i = 0; i < node.getChildCount(); i++) checkOperands(node.getChild(i));
         if (!(node instanceof OpPlus)) return;
         SpelNodeImpl[] operands = (SpelNodeImpl[]) new DirectFieldAccessor(node).getPropertyValue("children");
+        for (SpelNode operand : operands) checkJoined(variables().getOrDefault(operand.toStringAST(), Object.class));
         Arrays.setAll(operands, i -> new CheckedOperand(operands[i]));
     }
 
@@ -194,7 +197,7 @@ final class Key {
         public TypedValue getValueInternal(ExpressionState state) {
             TypedValue value = children[0].getValueInternal(state);
             textOf(value.getValue());
-            if (elementsOf(value.getValue()) != null) joinsCollection = true;
+            checkJoined(value.getValue().getClass());
             return value;
         }
 

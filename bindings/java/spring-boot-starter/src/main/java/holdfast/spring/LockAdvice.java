@@ -6,9 +6,12 @@ import holdfast.Option;
 import holdfast.SpringLocks;
 import holdfast.spring.Settings.WhenBusy;
 import java.lang.StackWalker.StackFrame;
+import java.lang.reflect.Method;
 import java.time.Duration;
+import java.util.List;
 import java.util.Set;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
 import org.apache.commons.logging.Log;
@@ -71,7 +74,8 @@ final class LockAdvice implements MethodInterceptor {
     private Object runJob(ProxyMethodInvocation invocation) throws Exception {
         Standbys.Standby standby = standbys.get().onThisThread(this);
         if (standby != null) return runOn(standby, invocation);
-        if (!isCalledByScheduler()) return run(new Call(settings, cache, invocation, settings.wait, () -> {}));
+        if (!isCalledByScheduler(invocation.getMethod()))
+            return run(new Call(settings, cache, invocation, settings.wait, () -> {}));
         Option called = SpringLocks.calledNow();
         Call call = new Call(settings, cache, invocation, Duration.ZERO, () -> {});
         try {
@@ -93,10 +97,17 @@ final class LockAdvice implements MethodInterceptor {
         return run(call);
     }
 
-    private static boolean isCalledByScheduler() {
-        String scheduler = ScheduledMethodRunnable.class.getName();
-        return StackWalker.getInstance()
-                .walk(frames -> frames.map(StackFrame::getClassName).anyMatch(scheduler::equals));
+    /** Another scheduled method that calls the job is a caller like any other. */
+    private static boolean isCalledByScheduler(Method job) {
+        List<StackFrame> frames = StackWalker.getInstance(StackWalker.Option.RETAIN_CLASS_REFERENCE)
+                .walk(Stream::toList);
+        for (int i = 1; i < frames.size(); i++) {
+            if (frames.get(i).getDeclaringClass() != ScheduledMethodRunnable.class) continue;
+            StackFrame scheduled = frames.get(i - 1);
+            return scheduled.getMethodName().equals(job.getName())
+                    && job.getDeclaringClass().isAssignableFrom(scheduled.getDeclaringClass());
+        }
+        return false;
     }
 
     /** It goes through the proxy, so that the advice around the lock, such as that of a retry, applies again. */

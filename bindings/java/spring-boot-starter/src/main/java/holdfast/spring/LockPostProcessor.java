@@ -33,10 +33,10 @@ import org.springframework.util.function.SingletonSupplier;
  * No order could do that: Spring Retry's advice has the number next to the transaction's, and both can be changed.
  */
 final class LockPostProcessor implements SmartInstantiationAwareBeanPostProcessor, SmartInitializingSingleton, Ordered {
-    private static final String SWITCH = "; if the call is right as it is, set holdfast.check-self-calls=false";
+    private static final String SWITCH = "; if the code is right as it is, set holdfast.check-self-calls=false";
 
     private final ConfigurableListableBeanFactory beans;
-    private final Mistakes mistakes;
+    private final Switches switches;
     private final Translation translation;
     private final Map<Class<?>, List<String>> selfCalls = new ConcurrentHashMap<>();
     /** The beans of a circular reference. Their proxies are made early, and do not come by again. */
@@ -46,9 +46,9 @@ final class LockPostProcessor implements SmartInstantiationAwareBeanPostProcesso
     /** It is chosen at the end of the start, because asking for its registry any sooner could close a circle. */
     private volatile CallObserver observer = CallObserver.NONE;
 
-    LockPostProcessor(ConfigurableListableBeanFactory beans, Mistakes mistakes, Translation translation) {
+    LockPostProcessor(ConfigurableListableBeanFactory beans, Switches switches, Translation translation) {
         this.beans = beans;
-        this.mistakes = mistakes;
+        this.switches = switches;
         this.translation = translation;
     }
 
@@ -72,6 +72,7 @@ final class LockPostProcessor implements SmartInstantiationAwareBeanPostProcesso
     @Override
     public void afterSingletonsInstantiated() {
         takeUnchecked().forEach(Supplier::get);
+        beans.getBean(Databases.class).requireSchemas();
         observer = CallObserver.of(beans);
     }
 
@@ -82,9 +83,8 @@ final class LockPostProcessor implements SmartInstantiationAwareBeanPostProcesso
         if (methods.isEmpty()) return bean;
         List<String> calls = selfCallsOf(bean, type);
         for (Method method : methods) explained(method, () -> advise(bean, method, type));
-        Coroutines.check(type, methods, mistakes);
         Advised proxy = (Advised) bean;
-        for (String call : calls) mistakes.report(call + SWITCH, IllegalStateException::new);
+        if (!calls.isEmpty()) throw new IllegalStateException(String.join("\n", calls) + SWITCH);
         proxy.removeAdvisor(placeholderOf(proxy));
         beans.registerDependentBean(HoldfastAutoConfiguration.RUNNERS, name); // the store outlives the bean
         return bean;
@@ -92,7 +92,8 @@ final class LockPostProcessor implements SmartInstantiationAwareBeanPostProcesso
 
     /** It needs the proxy as Spring has made it. */
     private List<String> selfCallsOf(Object bean, Class<?> type) {
-        if (!mistakes.checksSelfCalls || !(bean instanceof Advised proxy)) return List.of();
+        if (!switches.checksSelfCalls() || !(bean instanceof Advised proxy)) return List.of();
+        if (Coroutines.areIn(type)) return List.of(type.getName() + Coroutines.PROBLEM);
         return selfCalls.computeIfAbsent(
                 type, each -> SelfCalls.in(each, method -> TransactionAdvice.writableAttribute(proxy, method, each)));
     }
@@ -104,6 +105,7 @@ final class LockPostProcessor implements SmartInstantiationAwareBeanPostProcesso
         TransactionAdvice transaction = found != null && found.needsTransaction() ? found : null;
         Settings settings = new Settings(method, beans, transaction != null);
         if (transaction != null) transaction.requireGuardable(settings.isOnce());
+        else if (switches.hasGuards()) ForeignTransactions.requireNoneOn(method);
 
         Supplier<Runner> runner = SingletonSupplier.of(
                 () -> explained(method, () -> beans.getBean(Runners.class).of(settings, type, transaction)));
@@ -133,8 +135,7 @@ final class LockPostProcessor implements SmartInstantiationAwareBeanPostProcesso
 
     private void adviseTransaction(Advised proxy, TransactionAdvice transaction, Method method, Class<?> type) {
         int inside = proxy.indexOf(transaction.advisor()) + 1;
-        boolean allowsRollbackOnly = mistakes.isStrict || Methods.hasTransactionLock(method);
-        if (allowsRollbackOnly) proxy.addAdvisor(inside, new MethodAdvisor(method, type, new RollbackWatch()));
+        proxy.addAdvisor(inside, new MethodAdvisor(method, type, new RollbackWatch()));
         if (!transaction.requiresNew()) return;
         proxy.addAdvisor(inside, new MethodAdvisor(method, type, transaction.joining()));
         exclude(proxy, transaction.advisor(), method, type);

@@ -32,24 +32,25 @@ import java.lang.annotation.Target;
  *   <li>With {@code REQUIRES_NEW}, the call suspends its caller's transaction, and takes all these steps itself.
  * </ul>
  *
- * <p>With {@code holdfast.strict}, a method that calls {@code setRollbackOnly()} and returns is rolled back, and its
- * caller gets the result. Without that property, or if only an inner method has marked the transaction, the call fails
- * with {@code HF_ETRANSACTION}. If a method throws in a transaction that is marked rollback-only, the caller gets the
- * method's exception, and not Spring's {@code UnexpectedRollbackException}. So a checked exception does not prove that
- * the transaction has committed.
+ * <p>A method that calls {@code setRollbackOnly()} and returns is rolled back, and its caller gets the result. If only
+ * an inner method has marked the transaction, the call fails with {@code HF_ETRANSACTION}. If a method throws in a
+ * transaction that is marked rollback-only, the caller gets the method's exception, and not Spring's
+ * {@code UnexpectedRollbackException}. So a checked exception does not prove that the transaction has committed.
  *
- * <p><b>Without {@code @Transactional},</b> only {@code holdfast.strict} guards the transactions that begin inside the
- * method. If the lock was lost while the method ran, the call ends with {@link holdfast.HoldfastException.Lost}.
+ * <p><b>Without {@code @Transactional},</b> each transaction that begins inside the method is guarded. If the lock was
+ * lost while the method ran, the call ends with {@link holdfast.HoldfastException.Lost}, unless such a transaction has
+ * committed and no guard was refused.
  *
  * <p>Without {@code REQUIRES_NEW}, a call inside a transaction joins it, and keeps its lock until that transaction
- * ends. On MySQL, give that transaction the level READ COMMITTED. If it has another lock already, a wait that ends
- * fails with {@link holdfast.HoldfastException.Retry}, for the outer method's {@link #retries}. A transaction that has
- * completed, as in a listener after the commit, counts as absent. An interrupt ends the wait with
+ * ends. At MySQL's default level, it fails with {@link holdfast.HoldfastException.Retry} if that transaction has used a
+ * table or has another lock, so lock first, or give that one transaction {@code isolation = READ_COMMITTED}. If it has
+ * another lock already, a wait that ends fails with {@code Retry} too, for the outer method's {@link #retries}. A
+ * transaction that has completed, as in a listener after the commit, counts as absent. An interrupt ends the wait with
  * {@code HF_CANCELLED}, and the thread stays interrupted.
  *
  * <p>The application does not start if the annotation cannot take effect, as on a method that is private, static or
- * final, or that returns a future. <b>A call from the same bean takes no lock,</b> because it does not pass Spring's
- * proxy. The starter warns of such a call at start-up, and with {@code holdfast.strict} refuses it.
+ * final, or that returns a future. Nor does it start if the bean calls the method itself, because that call would miss
+ * Spring's proxy, and take no lock.
  *
  * <p>Durations are written as in Spring Boot's properties, such as {@code 500ms}, {@code 3s} or {@code PT1M}. Each
  * text may contain placeholders, such as <code>${shop.wait}</code>.
@@ -70,7 +71,7 @@ public @interface Locked {
     /**
      * The name of the lock, as a SpEL expression over the method's parameters. Several expressions, or one that gives
      * a collection, take several locks. A call fails with {@link IllegalArgumentException} if a key or a part of it is
-     * null, or is an object without a {@code toString()} of its own.
+     * null, is an object without a {@code toString()} of its own, or is a collection that is joined with text.
      *
      * <p>A method that begins a transaction takes all its locks in one call. Any other method takes them one by one in
      * sorted order, and keeps those that it has while it waits.
@@ -87,8 +88,8 @@ public @interface Locked {
     Class<?>[] refresh() default {};
 
     /**
-     * How long a call waits for the lock, before it fails with {@link holdfast.HoldfastException.Busy}. The same limit
-     * then applies to the guard's wait for an earlier holder's transaction.
+     * How long a call waits in all, for the lock, at the guard and over its retries, before it fails with
+     * {@link holdfast.HoldfastException.Busy}. The method's own time does not count.
      *
      * @return a duration. The default is 10 seconds, but with {@link #skipIfBusy} a call does not wait by default
      */

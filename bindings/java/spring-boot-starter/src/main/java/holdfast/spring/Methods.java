@@ -28,6 +28,10 @@ final class Methods {
             "java.util.concurrent.Flow$Publisher",
             "java.util.concurrent.Future",
             "java.util.stream.BaseStream",
+            "kotlin.sequences.Sequence",
+            "kotlinx.coroutines.Job",
+            "kotlinx.coroutines.channels.ReceiveChannel",
+            "kotlinx.coroutines.flow.Flow",
             "org.reactivestreams.Publisher",
             "org.springframework.web.context.request.async.DeferredResult",
             "org.springframework.web.context.request.async.WebAsyncTask",
@@ -104,7 +108,7 @@ final class Methods {
         return ReactiveAdapterRegistry.getSharedInstance().getAdapter(type) != null || extendsAny(type, DEFERRED);
     }
 
-    static boolean extendsAny(Class<?> type, Set<String> names) {
+    private static boolean extendsAny(Class<?> type, Set<String> names) {
         if (type == null) return false;
         return names.contains(type.getName())
                 || extendsAny(type.getSuperclass(), names)

@@ -23,7 +23,7 @@ import java.lang.annotation.Target;
  *
  * <p><b>With {@code @Scheduled},</b> a machine that finds the job running elsewhere stands by on a thread of its own,
  * so its scheduler stays free. It takes the job over if the other machine fails or dies. A call from your own code
- * waits for the other machine instead, unless that code runs in a scheduled method too.
+ * waits for the other machine instead.
  *
  * <p>A {@code String} result is stored as text, and any other as JSON, by {@link ResultJson}. If a result would not
  * come back the same, a transaction is rolled back with {@code HF_EINVALID}. Without a transaction the work stays done,
@@ -36,8 +36,8 @@ import java.lang.annotation.Target;
  * {@code REQUIRES_NEW}.
  *
  * <p>A mark in the store does not commit with the transactions inside the method, so a pause that loses the key's lock
- * can repeat them. With {@code holdfast.strict}, nothing is marked if one of those transactions has called
- * {@code setRollbackOnly()} and none has committed.
+ * can repeat them. Nothing is marked if one of those transactions has called {@code setRollbackOnly()}. If another has
+ * committed, the call then fails with {@code HF_ETRANSACTION}.
  */
 @Documented
 @Target({ElementType.METHOD, ElementType.ANNOTATION_TYPE})
@@ -82,8 +82,8 @@ public @interface Once {
      * How long the work stays done. It must cover the latest repeat that you expect. With {@code @Transactional}, it
      * may be {@code "forever"}. Without a transaction, the most is 366 days.
      *
-     * @return a duration. The default is a day. With {@link #every}, the default is the period and its retention, which
-     *     for a daily job is another 48 hours
+     * @return a duration. The default is for ever with {@code @Transactional}, and otherwise a day. With
+     *     {@link #every}, it is the period and its retention, which for a daily job is another 48 hours
      */
     String keep() default "";
 

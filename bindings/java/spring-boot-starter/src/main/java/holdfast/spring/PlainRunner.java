@@ -15,16 +15,14 @@ import org.springframework.util.Assert;
 /** Runs a method that has no transaction of its own. The store keeps the mark. */
 class PlainRunner implements Runner {
     private final Store store;
-    private final Mistakes mistakes;
     private final Settings settings;
     final SpringLocks locks;
     /** Null without {@link Once}. */
     final ResultForm<?> form;
 
-    PlainRunner(Store store, SpringLocks locks, Mistakes mistakes, Settings settings, ResultForm<?> form) {
+    PlainRunner(Store store, SpringLocks locks, Settings settings, ResultForm<?> form) {
         this.store = store;
         this.locks = locks;
-        this.mistakes = mistakes;
         this.settings = settings;
         this.form = form;
     }
@@ -47,13 +45,14 @@ class PlainRunner implements Runner {
 
     /** Runs under all locks of the call. */
     Object runMethod(Call call, LockContext context, List<Grant> grants) throws Exception {
-        if (!call.names.isEmpty()) context.onBegin(() -> locks.afterBegin(grants, Methods.nameOf(settings.method)));
+        if (!call.names.isEmpty()) context.onBegin(() -> locks.afterBegin(grants));
         Object result = call.runMethod(context);
         if (call.key == null || !context.hasRequestedRollback()) return result;
-        if (mistakes.isStrict && !context.hasCommitted()) throw new RollbackWatch.Requested(result);
-        mistakes.warn(Methods.nameOf(settings.method) + " is marked as done, although a transaction inside it has "
-                + "called setRollbackOnly(); throw an exception, or put @Once on the @Transactional method");
-        return result;
+        if (!context.hasCommitted()) throw new RollbackWatch.Requested(result);
+        String text = Methods.nameOf(settings.method) + " is not done, because one transaction inside it has called "
+                + "setRollbackOnly(), although another has committed; if that counts as a success, let the first "
+                + "throw an exception instead, and catch it";
+        throw HoldfastException.of("HF_ETRANSACTION", text, null);
     }
 
     private <T> Object runOnce(Call call, ResultForm<T> form) throws Exception {
@@ -73,17 +72,18 @@ class PlainRunner implements Runner {
             String period = job == null ? null : job.period();
             LockContext context = new LockContext(call.names, manager(), period, held::lost);
             Object result = runMethod(call, context, held.grants);
-            boolean isDone = job != null && context.hasCommitted() && !context.hasShownLoss();
-            if (isDone && mistakes.isStrict) releaseBeforeMark(held, call);
+            if (context.hasCommitted() && !context.hasShownLoss()) releaseAfterCommit(held, call);
             return result;
         }
     }
 
-    /** The guards have accepted the work. Without its mark, the next call would commit it again. */
-    private static void releaseBeforeMark(HeldLocks held, Call call) {
+    /** An error, or a missing mark, would make the caller repeat work that the guards have accepted. */
+    private void releaseAfterCommit(HeldLocks held, Call call) {
         try {
             held.close();
         } catch (HoldfastException.Lost e) {
+            if (locks.haveGuardsAccepted(held.grants)) return;
+            if (call.key == null) throw e;
             call.loss = e;
         }
     }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: MIT
 package holdfast.spring;
 
-import holdfast.HoldfastException;
 import holdfast.SpringLocks;
 import holdfast.Store;
 import java.lang.reflect.Method;
@@ -24,53 +23,46 @@ final class Runners {
     private final Store store;
     private final SpringLocks locks;
     private final Databases databases;
-    private final Mistakes mistakes;
+    private final boolean hasGuards;
     private final OuterTransactions outer;
     private final SingletonSupplier<ResultJson> json;
 
     Runners(
             Store store,
             Databases databases,
-            Mistakes mistakes,
+            Switches switches,
             OuterTransactions outer,
             ObjectProvider<ResultJson> json) {
         this.store = store;
-        locks = SpringLocks.install(store, mistakes.isStrict);
-        if (!mistakes.hasGuards) locks.turnGuardsOff();
+        locks = SpringLocks.install(store);
+        hasGuards = switches.hasGuards();
+        if (!hasGuards) locks.turnGuardsOff();
         this.databases = databases;
-        this.mistakes = mistakes;
         this.outer = outer;
         this.json = SingletonSupplier.of(() -> json.getIfAvailable(Runners::jackson));
     }
 
     /** The advice is null for a method without a transaction. Throws IllegalArgumentException if no runner fits. */
     Runner of(Settings settings, Class<?> targetClass, TransactionAdvice advice) {
-        if (advice != null && !mistakes.hasGuards) WithoutGuards.requirePossible(settings);
+        if (advice != null && !hasGuards) WithoutGuards.requirePossible(settings);
         Type type = settings.isOnce() ? resolve(settings.method.getGenericReturnType(), targetClass) : null;
         ResultForm<?> form = type == null ? null : ResultForm.of(type, settings.returnsCopy(), json);
-        Runner alone = outsideTransaction(settings, type, form, advice);
+        String problem = type == null ? null : findUnreadable(settings.method, ResolvableType.forType(type));
+        if (problem != null) throw new IllegalStateException(problem);
+        Runner alone = withForm(settings, form, advice);
         boolean requiresNew = advice != null && advice.requiresNew();
         // In a test on H2, the store in memory stands in for the database's locks.
         if (settings.hasTransactionLock() && alone instanceof GuardedRunner) {
             return new TransactionLockRunner(locking(advice.manager()), settings, form, requiresNew, alone);
         }
-        return new JoiningRunner(locks, mistakes, outer, settings, requiresNew, alone);
+        return new JoiningRunner(locks, outer, settings, requiresNew, alone);
     }
 
     LockingManager locking(PlatformTransactionManager manager) {
-        Assert.state(mistakes.hasGuards, WithoutGuards.NO_TRANSACTION_LOCK);
+        Assert.state(hasGuards, WithoutGuards.NO_TRANSACTION_LOCK);
         SpringLocks inMemory = databases.isInMemory(manager) ? locks : null;
         return new LockingManager(
                 manager, Databases.dataSourceOf(manager), databases.transactionsOf(manager), outer, inMemory);
-    }
-
-    private Runner outsideTransaction(Settings settings, Type type, ResultForm<?> form, TransactionAdvice advice) {
-        Runner runner = withForm(settings, form, advice);
-        if (form == null) return runner;
-        String problem = findUnreadable(settings.method, ResolvableType.forType(type));
-        if (problem == null) return runner;
-        mistakes.report(problem, IllegalStateException::new);
-        return advice == null ? runner : new Refusal(problem, runner.manager());
     }
 
     /** Spring 6.1 alone would make {@code Map<String, List>} of {@code Map<String, List<Long>>}. */
@@ -87,23 +79,15 @@ final class Runners {
         return ResolvableType.forClassWithGenerics(raw, arguments).getType();
     }
 
-    /** Stands for a transaction that could only do its work and roll it back. */
-    private record Refusal(String problem, Object manager) implements Runner {
-        @Override
-        public Object run(Call call) {
-            throw HoldfastException.of("HF_EINVALID", problem, null);
-        }
-    }
-
     private Runner withForm(Settings settings, ResultForm<?> form, TransactionAdvice advice) {
-        if (advice == null) return new PlainRunner(store, locks, mistakes, settings, form);
+        if (advice == null) return new PlainRunner(store, locks, settings, form);
         PlatformTransactionManager manager = advice.manager();
         if (databases.isInMemory(manager)) {
             LOG.info(Methods.nameOf(settings.method) + " runs without a guard, since H2 and the store are in memory");
-            return new InMemoryRunner(store, locks, mistakes, settings, form, manager, advice.attribute());
+            return new InMemoryRunner(store, locks, settings, form, manager, advice.attribute());
         }
         return new GuardedRunner(
-                databases.transactionsOf(manager), settings, form, manager, advice.attribute(), mistakes.hasGuards);
+                databases.transactionsOf(manager), settings, form, manager, advice.attribute(), hasGuards);
     }
 
     /** Returns why no result can be stored, or null. A type argument may have no value, so it only warns. */
@@ -112,7 +96,7 @@ final class Runners {
         for (ResolvableType argument : type.getGenerics()) {
             boolean isKnown = argument.getType() instanceof Class || argument.getType() instanceof ParameterizedType;
             String problem = isKnown ? findUnreadable(method, argument) : null;
-            if (problem != null) mistakes.warn(problem);
+            if (problem != null) LOG.warn(problem);
         }
         String reason = jackson.whyUnreadable(type.getType());
         if (reason == null) return null;

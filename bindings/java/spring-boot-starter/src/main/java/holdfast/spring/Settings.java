@@ -16,8 +16,6 @@ import java.util.Set;
 import java.util.TimeZone;
 import java.util.function.Function;
 import java.util.function.Supplier;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.beans.factory.config.ConfigurableBeanFactory;
 import org.springframework.boot.convert.DurationStyle;
@@ -31,7 +29,6 @@ import org.springframework.util.function.SingletonSupplier;
 
 /** What the annotations of one method say. The constructor throws IllegalArgumentException if that makes no sense. */
 final class Settings {
-    private static final Log LOG = LogFactory.getLog(Settings.class);
     private static final Duration WAIT = Duration.ofSeconds(10);
     private static final Duration WAIT_OF_JOB = Duration.ofDays(1);
 
@@ -165,7 +162,9 @@ final class Settings {
     private void readLock(String[] keys) {
         require(keys.length > 0, "its key is empty");
         require(retries >= 0, "retries must not be negative");
-        Arrays.stream(keys).map(this::parseKey).forEach(lockKeys::add);
+        Arrays.stream(keys)
+                .map(key -> new Key(resolve(key), method, beans, true))
+                .forEach(lockKeys::add);
     }
 
     private void readTransactionLock(boolean isTransactional) {
@@ -204,7 +203,7 @@ final class Settings {
         require(once.tries() == 0 || !isTransactional, "with @Transactional, tries needs every");
         require(
                 !isJob() || !once.keep().isEmpty(),
-                "after one success it would be skipped for 24 hours, whatever its schedule; give its period as every");
+                "after one success it would be skipped, whatever its schedule; give its period as every");
     }
 
     private void readRefresh() {
@@ -244,13 +243,13 @@ final class Settings {
         onceOptions.add(Option.every(every));
         onceOptions.add(Option.zone(zone));
         if (offset != null) onceOptions.add(Option.offset(offset));
-        if (!followsSchedule()) warnOfSkippedTimes(periods, zone);
+        if (!followsSchedule()) requireNoSkippedTimes(periods, zone);
     }
 
-    private void warnOfSkippedTimes(Periods periods, ZoneId zone) {
+    private void requireNoSkippedTimes(Periods periods, ZoneId zone) {
         LocalDateTime time = new Pairing(schedulesOnClockOf(zone), periods).findSkipped();
         if (time == null) return;
-        LOG.warn("@Once on " + Methods.nameOf(method) + " skips some of its scheduled times, such as " + time
+        throw new IllegalArgumentException("it skips some of its scheduled times, such as " + time
                 + ", which shares a period with the time before it; give its cron expression as every, and no offset");
     }
 
@@ -316,7 +315,7 @@ final class Settings {
     }
 
     private Key parseKey(String expression) {
-        return new Key(resolve(expression), method, beans);
+        return new Key(resolve(expression), method, beans, false);
     }
 
     private void addDuration(List<Option> options, String name, String text, Function<Duration, Option> option) {

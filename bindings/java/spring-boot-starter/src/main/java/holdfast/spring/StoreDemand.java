@@ -2,8 +2,10 @@
 package holdfast.spring;
 
 import holdfast.Store;
+import java.lang.annotation.Annotation;
 import java.lang.reflect.Method;
 import java.util.List;
+import java.util.Set;
 import java.util.stream.Stream;
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.core.annotation.AnnotatedElementUtils;
@@ -12,13 +14,18 @@ import org.springframework.util.ReflectionUtils;
 
 /** Tells from the classes of an application's beans, before they are created, whether it can do without a store. */
 final class StoreDemand {
-    private boolean hasTransactionLock;
+    private static final Set<String> USERS = Set.of(
+            Store.class.getName(),
+            "net.javacrumbs.shedlock.core.LockProvider",
+            "net.javacrumbs.shedlock.spring.annotation.SchedulerLock",
+            "org.springframework.integration.support.locks.LockRegistry");
+
     private boolean needsStore;
 
     private StoreDemand() {}
 
     /** A use of the store that the classes do not show still works, because it opens the store then. */
-    static boolean hasOnlyTransactionLocks(ListableBeanFactory beans) {
+    static boolean isAbsent(ListableBeanFactory beans) {
         StoreDemand demand = new StoreDemand();
         for (String name : beans.getBeanDefinitionNames()) {
             try {
@@ -28,7 +35,7 @@ final class StoreDemand {
                 // Spring reports a class that it cannot read, if that bean is ever created.
             }
         }
-        return demand.hasTransactionLock && !demand.needsStore;
+        return !demand.needsStore;
     }
 
     private static boolean isOfFramework(Class<?> type) {
@@ -37,17 +44,17 @@ final class StoreDemand {
 
     private void inspect(Class<?> type) {
         for (Method method : Methods.annotatedIn(type)) {
-            if (Methods.hasTransactionLock(method)) hasTransactionLock = true;
             if (!Methods.hasTransactionLock(method) || isJob(method)) needsStore = true;
         }
         ReflectionUtils.doWithFields(type, field -> noteDependency(field.getType()));
-        ReflectionUtils.doWithMethods(
-                type, method -> List.of(method.getParameterTypes()).forEach(this::noteDependency));
+        ReflectionUtils.doWithMethods(type, method -> {
+            List.of(method.getParameterTypes()).forEach(this::noteDependency);
+            for (Annotation each : method.getAnnotations()) noteDependency(each.annotationType());
+        });
     }
 
     private void noteDependency(Class<?> type) {
-        if (type == TransactionLocker.class) hasTransactionLock = true;
-        if (type == Store.class) needsStore = true;
+        if (USERS.contains(type.getName())) needsStore = true;
     }
 
     private static boolean isJob(Method method) {

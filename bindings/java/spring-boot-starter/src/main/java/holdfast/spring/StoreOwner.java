@@ -31,7 +31,7 @@ final class StoreOwner implements BeanNameAware, DisposableBean {
         this.beans = beans;
         shutdownTimeout = properties.getShutdownTimeout();
         boolean hasUrl = StringUtils.hasText(properties.getUrl());
-        isOptional = !hasUrl && StoreDemand.hasOnlyTransactionLocks(beans);
+        isOptional = !hasUrl && StoreDemand.isAbsent(beans);
         Option[] options = optionsOf(properties);
         store = hasUrl ? open(properties.getUrl(), environment, options) : Store.open(options);
         if (!hasUrl) SpringLocks.afterConnecting(store, this::warnUnlessShared);

@@ -29,6 +29,11 @@ final class Targets {
                 "holdfast.guards.targets names " + names + ", but the data source has " + routes.keySet());
     }
 
+    /** Like {@link #of}, but without names it has no database of a router, whose default may serve no tenant. */
+    static List<DataSource> known(DataSource dataSource, List<String> names) {
+        return names.isEmpty() && routesOf(dataSource) != null ? List.of() : of(dataSource, names);
+    }
+
     private static Map<String, DataSource> routesOf(DataSource dataSource) {
         Object spring = find(dataSource, SPRING);
         Object dynamic = spring == null ? find(dataSource, DYNAMIC) : null;

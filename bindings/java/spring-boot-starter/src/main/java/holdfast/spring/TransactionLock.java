@@ -18,9 +18,11 @@ import java.lang.annotation.Target;
  * public void deposit(long account, int cents) { ... }
  * </pre>
  *
- * <p><b>Inside a transaction,</b> the call joins it, and waits on its connection. Give that transaction the level READ
- * COMMITTED. <b>Otherwise</b> the call begins one. At most two such calls for a name occupy a connection, and the
- * others wait inside the process. Under the lock, MyBatis and Hibernate see the commits of all earlier holders.
+ * <p><b>Inside a transaction,</b> the call joins it, and waits on its connection. At MySQL's default level, it
+ * fails with {@link holdfast.HoldfastException.Retry} if another holder has committed since that transaction's first
+ * read, so lock first, or give that one transaction {@code isolation = READ_COMMITTED}. <b>Otherwise</b> the call
+ * begins a transaction, and locks first. At most two such calls for a name occupy a connection, and the others wait
+ * inside the process. Under the lock, MyBatis and Hibernate see the commits of all earlier holders.
  *
  * <p>{@code @Transactional} chooses the manager, the isolation level, the timeout and the rollback rules. It must not
  * be {@code readOnly}, and its propagation must be {@code REQUIRED} or {@code REQUIRES_NEW}. Without it, the method has

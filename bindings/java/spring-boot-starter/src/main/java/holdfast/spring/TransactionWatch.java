@@ -7,6 +7,7 @@ import holdfast.Store;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
+import org.apache.commons.logging.LogFactory;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.core.PriorityOrdered;
 import org.springframework.transaction.ConfigurableTransactionManager;
@@ -15,29 +16,24 @@ import org.springframework.transaction.TransactionExecution;
 import org.springframework.transaction.TransactionExecutionListener;
 import org.springframework.transaction.support.AbstractPlatformTransactionManager;
 import org.springframework.transaction.support.AbstractTransactionStatus;
+import org.springframework.util.Assert;
 import org.springframework.util.ClassUtils;
 
 /** Lets each store's locks notice transactions, and each transaction manager report its begins and ends. */
 final class TransactionWatch implements BeanPostProcessor, PriorityOrdered {
-    private static final String UPGRADE = "; use Spring Boot 3.2 or later";
+
     private static final boolean HAS_LISTENERS = ClassUtils.isPresent(
             "org.springframework.transaction.TransactionExecutionListener", TransactionWatch.class.getClassLoader());
 
     final OuterTransactions outer = new OuterTransactions();
 
-    private final boolean isStrict;
     private final boolean hasGuards;
     private final List<SpringLocks> stores = new CopyOnWriteArrayList<>();
 
-    TransactionWatch(Mistakes mistakes) {
-        isStrict = mistakes.isStrict;
-        hasGuards = mistakes.hasGuards;
-        if (!hasGuards) mistakes.warn(WithoutGuards.WARNING);
-        if (!HAS_LISTENERS) {
-            String text =
-                    "This Spring is too old for holdfast.strict, and for the warning of a transaction without a guard";
-            mistakes.report(text + UPGRADE, IllegalStateException::new);
-        }
+    TransactionWatch(Switches switches) {
+        Assert.state(HAS_LISTENERS, "this Spring is too old to report its transactions; use Spring Boot 3.2 or later");
+        hasGuards = switches.hasGuards();
+        if (!hasGuards) LogFactory.getLog(TransactionWatch.class).warn(WithoutGuards.WARNING);
     }
 
     @Override
@@ -49,14 +45,14 @@ final class TransactionWatch implements BeanPostProcessor, PriorityOrdered {
     public Object postProcessAfterInitialization(Object bean, String name) {
         if (bean instanceof Store store) watch(store);
         if (bean instanceof AbstractPlatformTransactionManager manager) outer.add(manager);
-        if (HAS_LISTENERS && bean instanceof PlatformTransactionManager manager) Listener.addTo(manager, stores);
+        if (bean instanceof PlatformTransactionManager manager) Listener.addTo(manager, stores);
         return bean;
     }
 
     private void watch(Store store) {
-        SpringLocks locks = SpringLocks.install(store, isStrict);
+        SpringLocks locks = SpringLocks.install(store);
         if (!hasGuards) locks.turnGuardsOff();
-        if (HAS_LISTENERS) locks.watchCompleted(() -> outer.findCompleted() != null);
+        locks.watchCompleted(() -> outer.findCompleted() != null);
         locks.watchForeign(ForeignTransactions::isOpen);
         stores.add(locks);
     }

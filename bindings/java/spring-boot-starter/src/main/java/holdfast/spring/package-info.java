@@ -5,10 +5,10 @@
  * {@link holdfast.spring.TransactionLocker}, a {@link holdfast.Store} and a {@link holdfast.SpringTransactions} as
  * beans.
  *
- * <p>If {@code holdfast.url} is not set, and the beans have only transaction locks, the starter opens no store and
- * starts no agent, and the health indicator is up. A bean that injects {@code Store}, or has {@code @Locked}, a
- * periodic job, or {@code @Once} without {@code @TransactionLock}, makes the starter open the default store at
- * start-up. Any other user, such as ShedLock, opens it with its first call.
+ * <p>If {@code holdfast.url} is not set, and no bean needs a store, the starter opens none and starts no agent, and the
+ * health indicator is up. A bean that injects {@code Store} or an adapter, or has {@code @Locked},
+ * {@code @SchedulerLock}, a periodic job, or {@code @Once} without {@code @TransactionLock}, makes the starter open the
+ * default store at start-up. Any other user opens it with its first call.
  *
  * <p>With {@code holdfast.url=spring.data.redis}, the starter takes the server, the Sentinels or the cluster from
  * Spring Boot's connection details, which {@code @ServiceConnection} also sets. Without Spring Data Redis, it reads the

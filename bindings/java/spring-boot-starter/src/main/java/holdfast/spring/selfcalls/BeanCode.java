@@ -12,8 +12,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.springframework.asm.ClassReader;
 import org.springframework.asm.ClassVisitor;
 import org.springframework.asm.MethodVisitor;
@@ -26,7 +24,6 @@ import org.springframework.util.ReflectionUtils;
 
 /** The code of a bean's class, with that of its superclasses, its inner classes and the static helpers that it uses. */
 final class BeanCode {
-    private static final Log LOG = LogFactory.getLog(BeanCode.class);
 
     /** The method is null in a constructor, and in any class that the bean does not extend. */
     record Body(Class<?> owner, String name, Method method, List<Invocation> calls) {
@@ -105,7 +102,9 @@ final class BeanCode {
         try (InputStream file = code.getResourceAsStream(ClassUtils.getClassFileName(code))) {
             new ClassReader(file).accept(visitorOf(bean, code), ClassReader.SKIP_DEBUG | ClassReader.EXPAND_FRAMES);
         } catch (IOException | RuntimeException | LinkageError e) {
-            LOG.warn("Cannot look for calls from the same bean in " + code.getName() + ": " + e);
+            String text = "cannot look for calls from the same bean in " + code.getName() + ", because its class file "
+                    + "is unreadable; check those calls yourself, and set holdfast.check-self-calls=false";
+            throw new IllegalStateException(text, e);
         }
     }
 

@@ -10,6 +10,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.zaxxer.hikari.HikariDataSource;
@@ -23,19 +24,23 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import javax.sql.DataSource;
+import org.assertj.core.api.ThrowingConsumer;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.boot.test.context.SpringBootTest;
 import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.context.ApplicationContext;
 import org.springframework.dao.DataAccessException;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
+import org.springframework.jdbc.support.JdbcTransactionManager;
+import org.springframework.transaction.support.TransactionTemplate;
 
-/** In strict mode, each habit is right or refused. */
+/** Each habit that loses updates with other locks is made right or refused. */
 @SpringBootTest(
         classes = Bank.class,
-        properties = {"holdfast.url=memory:", "holdfast.guards.install=true", "holdfast.strict=true"})
-class StrictTest extends NestedCalls {
+        properties = {"holdfast.url=memory:", "holdfast.guards.install=true"})
+class HabitsTest extends NestedCalls {
     @ParameterizedTest
     @ValueSource(classes = {Facade.class, UnlockInside.class})
     void noDepositIsLost(Class<? extends Settlement> habit) throws Exception {
@@ -45,17 +50,16 @@ class StrictTest extends NestedCalls {
     @Test
     void aCallFromTheSameBeanIsRefused() {
         assertThatThrownBy(() -> lostBy(SameBean.class)).hasMessageContaining("on the same bean");
-        System.out.println("habits: StrictTest, SameBean: refused at start-up");
+        System.out.println("habits: HabitsTest, SameBean: refused at start-up");
     }
 
     @Test
     void theCheckForSelfCallsHasASwitch() {
-        var strict = Support.applicationOn(new DriverManagerDataSource("jdbc:h2:mem:switch"))
-                .withPropertyValues("holdfast.strict=true")
+        var sameBean = Support.applicationOn(new DriverManagerDataSource("jdbc:h2:mem:switch"))
                 .withBean(SameBean.class);
         String off = "holdfast.check-self-calls=false";
-        strict.run(context -> assertThat(context).getFailure().hasMessageContaining(off));
-        strict.withPropertyValues(off).run(context -> assertThat(context).hasNotFailed());
+        sameBean.run(context -> assertThat(context).getFailure().hasMessageContaining(off));
+        sameBean.withPropertyValues(off).run(context -> assertThat(context).hasNotFailed());
     }
 
     @Test
@@ -115,38 +119,114 @@ class StrictTest extends NestedCalls {
     }
 
     @Test
-    void aLeaseThatIsLeftToRunOutRefusesNoLaterTransaction(CapturedOutput output) throws Exception {
+    void aLeaseThatHasEndedRefusesTransactionsUntilItsUnlock() throws Exception {
         inCrowd(1, () -> {
             store.asLock(id).lock(500, TimeUnit.MILLISECONDS);
             depositAsRival();
+            for (int i = 0; i < 2; i++) {
+                assertThat(assertCode("HF_LOST", () -> teller.withoutLock(this::deposit)))
+                        .hasMessageContaining("minHold");
+            }
+            assertCode("HF_LOST", store.asLock(id)::unlock);
             return teller.withoutLock(this::deposit);
         });
         assertEquals(2, balance());
-        assertThat(output).containsOnlyOnce("its lease has run out");
     }
 
     @Test
-    void aThreadLockNeedsNoGuardsInTheDatabase(CapturedOutput output) {
+    void theOldestOfManyLeasesIsGuardedToo() throws Exception {
+        inCrowd(1, () -> {
+            store.asLock(id).lock(1, TimeUnit.MINUTES);
+            for (int i = 0; i < 9; i++) store.asLock(i + id).lock(1, TimeUnit.MINUTES);
+            store.forceUnlock(id);
+            depositAsRival();
+            return assertThrows(HoldfastException.class, () -> teller.withoutLock(this::deposit));
+        });
+        assertEquals(1, balance());
+    }
+
+    @Test
+    void aThreadLockNeedsTheSchemaUnlessTheGuardsAreOff() {
         DataSource bare = Support.newTenant();
-        Support.applicationOn(bare).withPropertyValues("holdfast.strict=true").run(context -> {
+        var application = Support.APPLICATION.withBean(JdbcTransactionManager.class, bare);
+        ThrowingConsumer<ApplicationContext> deposit = context -> {
             ThreadLock lock = context.getBean(Store.class).asLock(id);
             lock.lock();
-            for (int i = 0; i < 2; i++) context.getBean(Teller.class).withoutLock(() -> Support.depositIn(bare));
-            lock.unlock();
-        });
-        assertEquals(2, Support.balanceIn(bare));
-        assertThat(output).containsOnlyOnce("its lock does not guard");
+            try {
+                new TransactionTemplate(context.getBean(JdbcTransactionManager.class))
+                        .execute(status -> Support.depositIn(bare));
+            } finally {
+                lock.unlock();
+            }
+        };
+        application.run(context -> assertCode("HF_ETRANSACTION", () -> deposit.acceptThrows(context)));
+        application.withPropertyValues("holdfast.guards.enabled=false").run(deposit::accept);
+        assertEquals(1, Support.balanceIn(bare));
     }
 
     @Test
-    void aLockAfterASnapshotWarnsOnce(CapturedOutput output) throws Exception {
-        String warning = "may be older than the lock";
+    void aJoinNeverOverwritesAHolderWithoutAGuard() throws Exception {
+        Callable<?> inAutocommit = () -> underLock(() -> write(balance() + 1));
+        Callable<?> request = () -> {
+            balance();
+            inBackground(inAutocommit).get();
+            return teller.locked(id, () -> write(balance() + 1));
+        };
+        assertThrows(RuntimeException.class, () -> teller.atRepeatableRead(request));
+        assertEquals(1, balance());
+        teller.atReadCommitted(request);
+        teller.atRepeatableRead(() -> teller.locked(id, this::deposit));
+        assertEquals(4, balance());
+    }
+
+    private int write(int balance) {
+        return jdbc.update("UPDATE account SET balance = ? WHERE id = ?", balance, id);
+    }
+
+    @Test
+    void aSecondLockAtMysqlsDefaultLevelNeedsARetry() throws Exception {
+        assumeFalse(Support.isPostgresql());
         Callable<String> inner = () -> teller.locked(id, this::deposit);
-        teller.atReadCommitted(inner);
-        underLock(() -> teller.atRepeatableRead(inner));
-        assertThat(output).doesNotContain(warning);
-        for (int i = 0; i < 2; i++) teller.atRepeatableRead(inner);
-        assertThat(output).containsOnlyOnce(warning).contains("StrictTest.java", "to the JDBC URL");
+        assertCode("HF_RETRY", () -> teller.locked("order" + id, inner));
+        assertEquals("balance 1", teller.withRetries("order" + id, inner));
+    }
+
+    @Test
+    void aReadThroughPlainJdbcAgesAReadOnlySnapshotToo() {
+        assertCode("HF_ETRANSACTION", () -> teller.inSnapshot(() -> {
+            balance();
+            depositAsRival();
+            return underLock(() -> {
+                int old = balance();
+                return teller.inNewTransaction(() -> write(old + 10));
+            });
+        }));
+        assertEquals(1, balance());
+    }
+
+    @Test
+    void aSnapshotThatHidesAnInnerCommitAllowsNoFurtherWrite() throws Exception {
+        assumeFalse(Support.isPostgresql());
+        Callable<String> inner = () -> teller.lockedInNewTransaction(id, this::deposit);
+        teller.locked(id, inner);
+        assertCode("HF_ETRANSACTION", () -> teller.locked(id, () -> inner.call() + write(balance() + 10)));
+        assertEquals(2, balance());
+    }
+
+    @Test
+    void aLossAfterGuardedCommitsIsNoErrorUnlessAGuardHasRefused() throws Exception {
+        Callable<?> lose = () -> {
+            teller.withoutLock(this::deposit);
+            store.forceUnlock(id);
+            return store.asLock(id).grant().lost().get();
+        };
+        teller.withoutTransaction(id, lose);
+        assertCode("HF_LOST", () -> teller.withoutTransaction(id, () -> {
+            lose.call();
+            depositAsRival();
+            return assertCode("HF_STALE", () -> teller.withoutLock(this::deposit));
+        }));
+        assertEquals(3, balance());
     }
 
     @Test
@@ -211,13 +291,14 @@ class StrictTest extends NestedCalls {
     void anInnerMethodsRollbackIsNoSuccess() {
         assertCode("HF_ETRANSACTION", () -> teller.locked(id, () -> teller.withoutLock(this::decline)));
         assertCode("HF_ETRANSACTION", () -> teller.locked(id, () -> teller.locked(id, this::decline)));
-        assertCode("HF_ETRANSACTION", () -> teller.locked("order" + id, () -> teller.locked(id, this::decline)));
+        assertCode("HF_ETRANSACTION",
+                () -> teller.retryingAtReadCommitted("order" + id, () -> teller.locked(id, this::decline)));
         assertEquals(0, balance());
     }
 
     @Test
     void aLockedTransactionDoesNotWaitForASuspendedOne() throws Exception {
-        Callable<String> inner = () -> teller.impatient(id, () -> teller.locked("stock" + id, this::deposit));
+        Callable<String> inner = () -> teller.impatient(id, this::deposit);
         teller.withoutTransaction(id, () -> teller.withoutLock(() -> {
             teller.suspending(inner);
             return teller.suspending(inner);
@@ -282,12 +363,15 @@ class StrictTest extends NestedCalls {
     void aMarkInTheStoreFollowsTheTransactionsInside() throws Exception {
         assertEquals("declined", teller.onceInStore(id, () -> teller.withoutLock(this::decline)));
         assertEquals("declined", teller.onceInStore(id, () -> teller.locked(id, this::decline)));
-        assertCode("HF_LOST", () -> teller.onceInStore(id, () -> {
-            teller.withoutLock(this::decline);
+        assertCode("HF_ETRANSACTION", () -> teller.onceInStore(id, () -> {
+            teller.withoutLock(() -> "committed");
+            return teller.withoutLock(this::decline);
+        }));
+        teller.onceInStore(id, () -> {
             String result = teller.withoutLock(this::deposit);
             store.forceUnlock(id);
             return result;
-        }));
+        });
         assertEquals("balance 1", teller.onceInStore(id, () -> teller.withoutLock(this::deposit)));
     }
 
@@ -313,7 +397,7 @@ class StrictTest extends NestedCalls {
     @Test
     void workThatHasUsedUpAnInnerLeaseIsRepeated() {
         AtomicInteger runs = new AtomicInteger();
-        assertCode("HF_RETRY", () -> teller.withRetries("order" + id, () -> teller.withLease(id, () -> {
+        assertCode("HF_RETRY", () -> teller.retryingAtReadCommitted("order" + id, () -> teller.withLease(id, () -> {
             runs.incrementAndGet();
             return LockContext.current().lost().get();
         })));
