@@ -123,7 +123,8 @@ def test_a_free_name_is_not_busy_while_its_row_is_pruned(url, old, new, call):
 @only("mysql")
 def test_a_sweep_is_bounded_and_leaves_the_session_as_it_was(new):
     add_marks(new, "old", 10_000, EXPIRED)
-    settings = "SELECT @@innodb_lock_wait_timeout, @@lock_wait_timeout, IS_FREE_LOCK(CONCAT('holdfast_prune_', CRC32(DATABASE())))"
+    turn = "CONCAT('holdfast_prune_', CRC32(DATABASE()))"
+    settings = f"SELECT @@innodb_lock_wait_timeout, @@lock_wait_timeout, IS_FREE_LOCK({turn})"
     before = new(settings)
     new("SET autocommit = 0, sql_safe_updates = 1, completion_type = 2")
     sweep(new)

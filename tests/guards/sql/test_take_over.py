@@ -23,7 +23,10 @@ LONG_MS = 60_000
 PAST_SILENCE_MS = 3000 if DIALECT == "mysql" else 1500  # MySQL's clock counts whole seconds
 TIMEOUT = "(?i)lock (wait )?timeout"
 RIGHTS = {
-    "mysql": ["SELECT ON holdfast_guards", *(f"EXECUTE ON PROCEDURE holdfast_{name}" for name in ("end_silent", "silence"))],
+    "mysql": [
+        "SELECT ON holdfast_guards",
+        *(f"EXECUTE ON PROCEDURE holdfast_{name}" for name in ("end_silent", "silence")),
+    ],
     "postgresql": [
         *(f"SELECT ON {name}" for name in ("pg_locks", "pg_stat_activity")),
         *(f"EXECUTE ON FUNCTION {name}" for name in ("pg_terminate_backend", "holdfast_await_name")),
