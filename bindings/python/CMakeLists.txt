@@ -47,7 +47,7 @@ if(SKBUILD_SABI_COMPONENT) # a free-threaded Python has no stable ABI
 endif()
 python_add_library(_native MODULE WITH_SOABI ${stable_abi} native/claim.c native/client.c native/connection.c
                    native/call.c native/figures.c native/guarded.c native/guards.c native/lock_set.c native/loss.c
-                   native/module.c native/status.c native/subclass.c native/system/unix.c native/wait.c)
+                   native/module.c native/status.c native/system/unix.c native/wait.c)
 target_compile_definitions(_native PRIVATE PY_SSIZE_T_CLEAN $<$<BOOL:${HF_POSIX}>:HF_POSIX>)
 target_compile_options(_native PRIVATE -Wall -Wextra -Wshadow -Wno-missing-field-initializers
                                        $<$<BOOL:${HF_WERROR}>:-Werror>)

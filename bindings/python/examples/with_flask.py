@@ -5,7 +5,6 @@ It needs Holdfast's schema, and the table account(id, balance) in PostgreSQL or 
 Set $DATABASE_URL to that database's URL, and $HOLDFAST_STORE to the URL of a store's server.
 """
 
-import math
 import os
 
 from flask import Flask, g, request
@@ -26,10 +25,8 @@ class Account(db.Model):
 
 @app.before_request
 def login() -> None:
-    """This read opens the session's transaction. End it, because once_in() with a lock must begin its own."""
     if request.view_args:
         g.account = db.get_or_404(Account, request.view_args["pk"])
-        db.session.commit()
 
 
 @app.post("/accounts/<int:pk>/orders")
@@ -37,7 +34,6 @@ def login() -> None:
     db.session,
     lambda pk: f"order:{pk}:{request.headers['Idempotency-Key']}",
     request=lambda: request.json,
-    keep=math.inf,
     lock=lambda pk: holdfast.lock(f"account:{pk}"),
     refresh=lambda: [g.account],
     expire=False,

@@ -10,11 +10,10 @@ makes a savepoint.
 
 - Make one call of Holdfast in each block of `lent_connection()`, and let its exceptions leave the block.
 - Load your objects inside the block, because the option `refresh` does not know this ORM's objects.
-- With `retries`, do not use peewee's `after_commit()`, which would keep the callbacks of a failed try.
+- To retry, repeat the whole block. With the option `retries`, `after_commit()` would keep a failed try's callbacks.
 - A thread keeps its connection while it waits for the lock.
 """
 
-import math
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -48,7 +47,7 @@ def charge(pk: int, order: int, cents: int) -> None:
     lock = holdfast.lock(f"account:{pk}")
     with (
         lent_connection() as connection,
-        holdfast.once_in(connection, f"order:{order}", request=[pk, cents], keep=math.inf, lock=lock, within=10) as job,
+        holdfast.once_in(connection, f"order:{order}", request=[pk, cents], lock=lock, within=10) as job,
     ):
         if not job.done:
             account = Account.get_by_id(pk)

@@ -11,7 +11,6 @@ makes a savepoint.
 - Load your objects inside the block, because the option `refresh` does not know this ORM's objects.
 """
 
-import math
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
 from typing import Any
@@ -44,7 +43,7 @@ async def charge(pk: int, order: int, cents: int) -> None:
     try:
         async with (
             lent_connection() as db,
-            holdfast.once_in(db, f"order:{order}", request=[pk, cents], keep=math.inf, lock=lock, within=10) as job,
+            holdfast.once_in(db, f"order:{order}", request=[pk, cents], lock=lock, within=10) as job,
         ):
             if not job.done:
                 account = await Account.get(pk=pk)

@@ -9,7 +9,6 @@
 #include "guards.h"
 #include "loss.h"
 #include "status.h"
-#include "subclass.h"
 #include "system.h"
 
 static PyObject *read_store_file(PyObject *module, PyObject *unused)
@@ -39,8 +38,6 @@ static PyMethodDef functions[] = {
     {"guard_file", guards_file, METH_VARARGS},
     {"read_store_file", read_store_file, METH_NOARGS},
     {"steady_ns", read_steady_ns, METH_NOARGS},
-    {"new_subclass", subclass_new, METH_VARARGS},
-    {"set_class", subclass_move, METH_VARARGS},
     {NULL},
 };
 

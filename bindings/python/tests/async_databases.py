@@ -66,6 +66,10 @@ async def begun(db):
         async with db.begin() if hasattr(db, "run_sync") else db.transaction():
             yield
         return
+    if hasattr(db, "autocommit"):
+        await db.autocommit(True)
+    else:
+        await db._execute(setattr, db._conn, "isolation_level", None)  # only its own thread may set this
     await run(db, "BEGIN")
     try:
         yield

@@ -14,6 +14,7 @@ from contextlib import ExitStack, closing
 import pytest
 
 import holdfast
+from holdfast._guards.transactions import sweep
 from support import server
 
 STORES = os.environ.get("HF_STORES", "sqlite redis postgresql zookeeper mysql etcd").split()
@@ -31,6 +32,12 @@ def private_default_store(tmp_path, monkeypatch):
         monkeypatch.setenv("HOLDFAST_STORE", f"{os.environ['HF_SERVER_REDIS']}?prefix={uuid.uuid4().hex}:")
     else:
         monkeypatch.setenv("HOLDFAST_STORE", f"sqlite://{tmp_path}/locks.db")
+
+
+@pytest.fixture(autouse=True)
+def no_sweep(monkeypatch):
+    """It comes at random, and would disturb a test that counts or interrupts statements."""
+    monkeypatch.setattr(sweep, "is_due", lambda: False)
 
 
 @pytest.fixture(scope="session")

@@ -214,6 +214,30 @@ class Bank:
             raise
         self.run("COMMIT") if self.layer == "autocommit" else self.db.commit()
 
+    @contextmanager
+    def declared(self):
+        """Like begun(), in a way that a driver can tell from a transaction which a statement has begun."""
+        if self.layer != "plain":
+            with self.begun():
+                yield
+        elif self.dialect == "postgresql":
+            with self.db.transaction() if self.driver == "psycopg" else self.db:
+                self.run("SELECT 1")
+                yield
+        else:
+            self._set_autocommit(True)
+            try:
+                with self.begun():
+                    yield
+            finally:
+                self._set_autocommit(False)
+
+    def _set_autocommit(self, is_on):
+        if self.dialect == "sqlite":
+            self.db.isolation_level = None if is_on else ""
+        elif self.db.open:
+            self.db.autocommit(is_on)
+
     def deposit(self):
         self.run("UPDATE account SET balance = balance + 1")
 

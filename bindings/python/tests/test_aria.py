@@ -25,7 +25,7 @@ def rates(bank):
 
 @contextmanager
 def after_the_read(bank):
-    with bank.begun():
+    with bank.declared():
         bank.run(READ)
         yield
 
@@ -57,6 +57,7 @@ def test_a_block_that_cannot_be_undone_lets_nothing_commit(bank, name, is_done):
             if not is_done:
                 raise KeyError
     assert bank.balance == 0
+    bank.db.rollback()
     holdfast.once_in(bank.db, name)(bank.deposit)()
     assert bank.balance == (not is_done)
 

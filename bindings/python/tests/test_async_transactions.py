@@ -12,7 +12,7 @@ import sqlalchemy.orm
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 
 import holdfast
-from async_databases import DEPOSIT, opened, run, through
+from async_databases import DEPOSIT, begun, opened, run, through
 from databases import only
 from support import in_loop, is_free, superseded, until_async
 
@@ -79,10 +79,8 @@ async def test_both_forms_of_once(bank, way, local, name):
 @through("")
 @in_loop
 async def test_in_an_open_transaction(bank, way, local, name):
-    async with opened(bank, way) as db:
-        if way == "asyncpg-plain":
-            await run(db, "BEGIN")
-        await run(db, DEPOSIT)
+    async with opened(bank, way) as db, begun(db):
+        await holdfast.once_in(db, name + "first")(run)(db, DEPOSIT)
         with pytest.raises(holdfast.TransactionError, match="already open"):
             await local.lock(name).transaction(db)(run)(db, DEPOSIT)
         with pytest.raises(Exception, match="nowhere"):
@@ -90,7 +88,6 @@ async def test_in_an_open_transaction(bank, way, local, name):
         for _ in range(2):
             await holdfast.once_in(db, name)(run)(db, DEPOSIT)
         assert bank.balance == 0
-        await (run(db, "COMMIT") if way == "asyncpg-plain" else db.commit())
     assert bank.balance == 2
 
 
@@ -267,16 +264,14 @@ async def test_a_replay_leaves_the_objects_usable(bank, way, local, name):
         assert me.balance == bank.balance == 1
 
 
-@through("psycopg", "mysql-plain", "asyncmy-plain", "aiosqlite-plain", "asyncpg-session")
+@through("psycopg", "mysql-plain", "asyncmy", "aiosqlite", "asyncpg-session")
 @in_loop
-async def test_work_that_ends_without_a_commit_is_reported(bank, way, name, caplog):
-    for commits in True, False:
-        async with opened(bank, way) as db:
-            await run(db, DEPOSIT)
-            await holdfast.once_in(db, f"{name}{commits}")(run)(db, DEPOSIT)
-            if commits:
-                await db.commit()
-        assert ("without a commit" in caplog.text) != commits and bank.balance == 2
+async def test_a_transaction_that_a_write_has_begun_is_refused(bank, way, name):
+    async with opened(bank, way) as db:
+        await run(db, DEPOSIT)
+        with pytest.raises(holdfast.TransactionError, match="neither commit nor join"):
+            await holdfast.once_in(db, name)(run)(db, DEPOSIT)
+    assert bank.balance == 0
 
 
 @through("asyncpg-core")
@@ -301,13 +296,9 @@ async def test_once_in_commits_no_second_bind(bank, way, name):
     engine = create_async_engine("sqlite+aiosqlite:///marks.db", poolclass=sqlalchemy.NullPool)
     async with opened(bank, way) as second, AsyncSession(engine, binds={Row: second.bind}) as db:
         await holdfast.install_guards_async(db)
-        with pytest.raises(holdfast.TransactionError, match="second bind"):
-            async with holdfast.once_in(db, name, commit=True):
+        with pytest.raises(holdfast.TransactionError, match="another bind"):
+            async with holdfast.once_in(db, name):
                 (await db.get(Row, 1)).balance += 1
-        await db.begin()
-        for amount in 0, 1:
-            async with holdfast.once_in(db, f"{name}:{amount}"):
-                (await db.get(Row, 1)).balance += amount
     assert bank.balance == 0
 
 
@@ -320,21 +311,13 @@ async def test_a_replay_on_the_connection_of_a_session(bank, way, name):
     assert bank.balance == 1
 
 
-@through("aiosqlite-session", "aiosqlite-core")
-@pytest.mark.parametrize("fails", [False, True])
+@through("psycopg", "-session", "-core")
 @in_loop
-async def test_only_a_later_exception_explains_a_missing_commit(bank, way, name, caplog, fails):
-    try:
-        raise ValueError
-    except ValueError:
-        with suppress(KeyError):
-            async with opened(bank, way) as db:
-                kind = type(db)
-                await run(db, DEPOSIT)
-                await holdfast.once_in(db, name)(run)(db, DEPOSIT)
-                if fails:
-                    raise KeyError from None
-    assert ("without a commit" in caplog.text) != fails and type(db) is kind
+async def test_a_job_commits_after_a_read(bank, way, name):
+    async with opened(bank, way) as db:
+        await run(db, "SELECT balance FROM account")
+        await holdfast.once_in(db, name)(run)(db, DEPOSIT)
+    assert bank.balance == 1
 
 
 @through("psycopg-plain")

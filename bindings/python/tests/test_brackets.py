@@ -4,14 +4,13 @@
 from contextlib import ExitStack, closing, nullcontext, suppress
 from hashlib import sha256
 
-import psycopg
 import pytest
 import sqlalchemy.orm
 
 import holdfast
 from async_databases import DEPOSIT, opened, run, through
-from databases import connect, deadlock, only, scratch
-from support import PATIENCE, in_loop
+from databases import deadlock, only, scratch
+from support import in_loop
 
 
 def commit_unseen(bank):
@@ -74,7 +73,7 @@ def test_a_mark_of_the_plain_routines_is_done(bank, local, name, stored):
         if ending != b"\0":  # no store takes that
             forms.append(local.once(key, request=request).transaction(bank.db))
         assert {form(bank.deposit)() for form in forms} == {stored or b""}
-        with bank.begun(), holdfast.once_in(bank.db, key, request=request) as job:
+        with bank.declared(), holdfast.once_in(bank.db, key, request=request) as job:
             assert (job.done, job.result) == (True, stored or b"")
         with pytest.raises(holdfast.Mismatch):
             holdfast.once_in(bank.db, key, request="another")(bank.deposit)()
@@ -102,7 +101,7 @@ def test_a_key_that_utf8_cannot_tell_from_another_is_refused(bank, local, key):
 @only("psycopg-plain", "psycopg-django")
 def test_a_pipeline_does_not_repeat_work(bank, name):
     holdfast.once_in(bank.db, name)(bank.deposit)()
-    with pytest.raises(holdfast.TransactionError, match="pipeline"), bank.begun():
+    with pytest.raises(holdfast.TransactionError, match="pipeline"), bank.declared():
         with getattr(bank.db, "connection", bank.db).pipeline():
             holdfast.once_in(bank.db, name)(bank.deposit)()
     assert bank.balance == 1
@@ -162,7 +161,7 @@ def test_a_result_that_exceeds_max_allowed_packet(bank, name):
     try:
         with bank.rival() as small:
             assert holdfast.once_in(small.db, name)(pytest.fail)() == result
-            with small.begun():
+            with small.declared():
                 assert holdfast.once_in(small.db, name)(pytest.fail)() == result
             with pytest.raises(holdfast.InvalidArgument, match="max_allowed_packet"):
                 holdfast.once_in(small.db, name + "new")(lambda: result)()
@@ -187,24 +186,14 @@ def test_a_failed_flush_and_an_open_savepoint_leave_the_outer_block_intact(bank,
 
 @only("pymysql-plain", "mysqldb-autocommit", "pymysql-session", "mysqldb-django")
 def test_a_transaction_that_a_deadlock_has_ended_cannot_commit(bank, name):
-    with pytest.raises(holdfast.TransactionError, match="cannot commit"), bank.begun():
+    with pytest.raises(holdfast.TransactionError, match="cannot commit"), bank.declared():
         holdfast.once_in(bank.db, name + "first")(bank.deposit)()
         with pytest.raises(Exception, match="Deadlock"), holdfast.once_in(bank.db, name + "second"):
             deadlock(bank)
     assert bank.balance == 0
-    with bank.begun():
+    with bank.declared():
         holdfast.once_in(bank.db, name + "first")(bank.deposit)()
     assert bank.balance == 1
-
-
-@only("psycopg-plain", "pymysql-plain")
-def test_without_a_limit_the_wait_is_that_of_the_session(bank, local, name):
-    with bank.begun():
-        bank.run("SET lock_timeout = '20ms'" if bank.dialect == "postgresql" else "SET innodb_lock_wait_timeout = 0")
-    with closing(connect(bank.driver, bank.url)) as frozen, local.lock(name).transaction(frozen):
-        local.break_lock(name)
-        with pytest.raises((psycopg.OperationalError, bank.db.OperationalError), match="timeout"):
-            local.lock(name, timeout=PATIENCE).transaction(bank.db)(bank.deposit)()
 
 
 @only("psycopg-session", "psycopg2-session")

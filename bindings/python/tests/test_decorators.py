@@ -87,13 +87,9 @@ def test_an_argument_does_not_replace_the_default_of_a_name(local):
 
 def test_braces_are_literal(local):
     assert local.lock("{shop}:a")(lambda order: local.holder("{shop}:a"))(1)
-    with pytest.warns(UserWarning, match="lambda order"):
-        assert local.lock("a:{order}")(lambda order: local.holder("a:{order}"))(1)
-    with pytest.warns(UserWarning, match="template"):
-        charge = local.once("charge:{order}")(lambda order: order)
-    assert charge(1) == charge(1) == 1
-    with pytest.raises(holdfast.Mismatch, match="template"):
-        charge(2)
+    for kind in local.lock, local.once, lambda key: holdfast.once_in(None, key):
+        with pytest.raises(holdfast.InvalidArgument, match="lambda order"):
+            kind("a:{order}")(lambda order: order)
 
 
 @pytest.mark.parametrize("value", [{"id": [7, None]}, "größe\udcff", "", False, 0, 1.5, b"{}", b"\x1eholdfast:json\n1"])
@@ -117,8 +113,8 @@ def test_work_is_done_even_if_its_result_cannot_be_stored(local, name, value, ca
 
 @pytest.mark.parametrize("text", ["a:{}", "a:{0}", "a:%s", "a:%(order)d"])
 @pytest.mark.parametrize("kind", ["lock", "once"])
-def test_other_placeholders_warn(local, kind, text):
-    with pytest.warns(UserWarning, match="template"):
+def test_other_placeholders_are_refused(local, kind, text):
+    with pytest.raises(holdfast.InvalidArgument, match="template"):
         getattr(local, kind)(text)(lambda order: order)
 
 
@@ -130,20 +126,19 @@ def test_a_generator_that_a_job_returns_runs_in_the_job(local, name):
     assert work() == work() == [True]
 
 
-def test_a_returned_task_causes_a_warning(local, name):
-    async def main():
-        with pytest.warns(UserWarning, match="after the release"):
-            task = local.lock(name)(lambda: asyncio.create_task(asyncio.sleep(0, "result")))()
-        assert await task == "result"
+@in_loop
+async def test_a_returned_task_is_refused_and_cancelled(local, name):
+    task = asyncio.create_task(asyncio.sleep(0))
+    with pytest.raises(TypeError, match="after the release"):
+        local.lock(name)(lambda: task)()
+    await asyncio.wait([task])
+    assert task.cancelled()
 
-    asyncio.run(main())
 
-
-@pytest.mark.parametrize("lazy", [generator, contextmanager(generator)])
-def test_a_lazy_view_of_finished_work_causes_a_warning(local, name, lazy):
-    result = lazy()
-    with pytest.warns(UserWarning, match="after the release"):
-        assert local.lock(name)(lambda: result)() is result
+@pytest.mark.parametrize("lazy", [generator, contextmanager(generator), lambda: (each for each in "a")])
+def test_a_lazy_result_is_refused(local, name, lazy):
+    with pytest.raises(TypeError, match="after the release"):
+        local.lock(name)(lambda: lazy())()
 
 
 def test_a_function_keeps_a_hash_tag_literal(local):

@@ -83,7 +83,7 @@ def test_an_interrupted_join_holds_nothing_after_its_transaction(memory, name):
         with orm.Session(engine) as session, session.begin():
             memory.lock(name).join(session, within=1)
 
-    engine = sqlalchemy.create_engine("sqlite://")
+    engine = sqlalchemy.create_engine("sqlite:///bank.db")
     with engine.connect() as connection:
         holdfast.install_guards(connection)
     for step in interruptions(join):

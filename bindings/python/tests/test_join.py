@@ -180,7 +180,7 @@ def test_a_commit_between_the_login_and_the_join(bank, local, name, level):
         with own.begun():
             assert own.value("SELECT balance FROM account") == 0
             local.lock(name).transaction(rival.db)(rival.deposit)()
-            if level == "READ COMMITTED":
+            if level == "READ COMMITTED" or bank.dialect == "mysql":  # which gets a new snapshot
                 local.lock(name).join(own.db)
                 assert own.value("SELECT balance FROM account") == 1
             else:
@@ -270,17 +270,17 @@ async def test_the_connection_of_an_async_session_stands_for_it(bank, way, local
 
 
 @only("sqlite3-django")
-def test_a_repeated_join_tells_of_a_change_that_it_discards(bank, local, name, caplog):
+def test_a_repeated_join_discards_no_change(bank, local, name):
     account = load(bank)
     account.balance = 99
     with bank.begun():
         for _ in range(2):
             local.lock(name).join(bank.db, refresh=[account])
             add_one(bank, account)
-        assert not caplog.text
         account.balance += 1
-        local.lock(name).join(bank.db, refresh=[account])
-    assert account.balance == 2 and "Account.balance has an unsaved change" in caplog.text
+        with pytest.raises(holdfast.TransactionError, match="balance has an unsaved change"):
+            local.lock(name).join(bank.db, refresh=[account])
+    assert account.balance == 3
 
 
 @only("psycopg-session")
@@ -393,7 +393,7 @@ def test_refresh_refuses_an_unrelated_database(bank, elsewhere, local, name, cap
 
 @only("sqlite3-django")
 @pytest.mark.parametrize("kind", ["bare table", "equal rows", "old dump"])
-def test_refresh_warns_of_what_may_be_a_copy(bank, elsewhere, local, name, caplog, kind):
+def test_refresh_refuses_what_shows_no_sign_of_being_a_copy(bank, elsewhere, local, name, caplog, kind):
     if kind != "bare table":
         for each in bank, elsewhere:
             MigrationRecorder(each.db).record_applied("bank", "0001")
@@ -401,13 +401,13 @@ def test_refresh_warns_of_what_may_be_a_copy(bank, elsewhere, local, name, caplo
     if kind == "old dump":
         bank.db.connection.backup(elsewhere.db.connection)
     elsewhere.outside(f"UPDATE account SET balance = {0 if kind == 'equal rows' else 7}")
-    assert verdicts(bank, elsewhere, local.lock(name), caplog) == ["warned", "refused"]
+    assert verdicts(bank, elsewhere, local.lock(name), caplog) == ["refused"] * 2
 
 
 @only("django")
 def test_refresh_behind_a_router_that_sends_all_writes_here(bank, elsewhere, local, name, caplog, monkeypatch):
     monkeypatch.setattr(router, "routers", [SimpleNamespace(db_for_write=lambda *_, **__: bank.db.alias)])
-    assert verdicts(bank, elsewhere, local.lock(name), caplog) == ["warned", "refused"]
+    assert verdicts(bank, elsewhere, local.lock(name), caplog) == ["refused"] * 2
     elsewhere.outside(f"UPDATE account SET balance = {bank.balance}")
     assert verdicts(bank, elsewhere, local.lock(name), caplog) == ["passed"] * 2
 
@@ -468,10 +468,12 @@ def test_an_outdated_snapshot_has_its_own_class(bank, local, name):
 @pytest.mark.parametrize("limit", ["within", "timeout"])
 def test_a_deadlock_in_the_server(bank, local, name, form, limit):
     with bank.rival() as rival, ThreadPoolExecutor() as pool:
+        rival.db.autocommit(True)
+        rival.run("BEGIN")
         rival.run("INSERT INTO account VALUES" + ",".join(f"({n}, 0)" for n in range(2, 99)))  # the lighter one loses
         with local.lock(name) as lock, holdfast.once_in(rival.db, name):
             rival.run(f"CALL holdfast_guard('{lock.stamp}')")
-        with pytest.raises(Exception, match="conflict" if limit == "within" else "Deadlock") as caught, bank.begun():
+        with pytest.raises(holdfast.SerializationFailure, match="conflict"), bank.begun():
             bank.run("UPDATE account SET balance = 1 WHERE id = 1")
             pool.submit(lambda: (rival.deposit(), rival.db.rollback()))
             try:
@@ -480,7 +482,6 @@ def test_a_deadlock_in_the_server(bank, local, name, form, limit):
                 holdfast.once_in(bank.db, name, **{limit: PATIENCE})(bank.deposit)()
             finally:
                 is_doomed = bank.layer != "django" or bank.db.needs_rollback
-    assert (caught.type is holdfast.SerializationFailure) == (limit == "within")
     assert is_doomed and bank.balance == 0 and is_free(local, name)
 
 
@@ -596,6 +597,7 @@ def test_a_session_leaves_the_transaction_of_its_connection_alone(bank, local, n
         with local.lock(name), pytest.raises(holdfast.Busy):
             local.lock(name).join(sqlalchemy.orm.Session(bank.db, join_transaction_mode="control_fully"), timeout=0)
         with sqlalchemy.orm.Session(bank.db, join_transaction_mode="create_savepoint") as session:
+            session.begin()
             holdfast.once_in(session, name)(bank.deposit)()
             session.rollback()
     assert bank.balance == 1

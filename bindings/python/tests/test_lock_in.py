@@ -293,7 +293,7 @@ def test_the_waiters_of_a_new_name_start_over(bank, name):
 
 @only("psycopg-session", "pymysql-session")
 def test_a_snapshot_that_has_missed_a_holder(bank, name):
-    with bank.rival() as rival, pytest.raises(holdfast.SerializationFailure, match="READ COMMITTED"), bank.begun():
+    with bank.rival() as rival, pytest.raises(holdfast.SerializationFailure, match="missed a holder"), bank.begun():
         bank.db.connection(execution_options={"isolation_level": "REPEATABLE READ"})
         bank.run("SELECT balance FROM account")
         holdfast.lock_in(rival.db, name)

@@ -27,7 +27,7 @@ def use(form, bank, lock):
     elif form == "once_in":
         holdfast.once_in(bank.db, lock.name + form)(bank.deposit)()
     else:
-        with bank.begun():
+        with bank.declared():
             if form == "nested":
                 holdfast.once_in(bank.db, lock.name + form)(bank.deposit)()
             else:

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: MIT
 """Work that is done once by the database's row alone."""
 
-import gc
+import subprocess
+import sys
 import threading
 import uuid
 from concurrent.futures import ThreadPoolExecutor, wait
@@ -17,6 +18,7 @@ from django.utils.datastructures import MultiValueDict
 
 import holdfast
 from databases import Bank, only, pgbouncer
+from holdfast._guards.checks import escapes
 from support import PATIENCE
 
 pytestmark = pytest.mark.usefixtures("no_store")
@@ -50,10 +52,10 @@ def test_the_row_is_the_only_truth(bank, name):
 @only("")
 def test_in_an_open_transaction_it_keeps_the_earlier_writes(bank, name):
     deposit = holdfast.once_in(bank.db, name)(bank.deposit)
-    with pytest.raises(KeyError), bank.begun():
+    with pytest.raises(KeyError), bank.declared():
         deposit()
         raise KeyError
-    with bank.begun():
+    with bank.declared():
         bank.deposit()
         with pytest.raises(KeyError), holdfast.once_in(bank.db, name):
             bank.deposit()
@@ -70,7 +72,7 @@ def test_a_wait_ends_with_busy(bank, name):
     with bank.rival() as rival, holdfast.once_in(rival.db, name):
         with pytest.raises(holdfast.Busy, match=name), holdfast.once_in(bank.db, name, timeout=0):
             pytest.fail("entered")
-        with bank.begun(), pytest.raises(holdfast.Busy), holdfast.once_in(bank.db, name, timeout=0):
+        with bank.declared(), pytest.raises(holdfast.Busy), holdfast.once_in(bank.db, name, timeout=0):
             pytest.fail("entered")
 
 
@@ -184,73 +186,129 @@ def test_behind_pgbouncer(bank, name):
         test_in_an_open_transaction_it_keeps_the_earlier_writes(pooled, name)
 
 
-def begin_implicitly(bank):
+@only("psycopg-plain", "psycopg2-plain", "session", "core")
+def test_it_commits_after_a_read(bank, name):
+    for key, balance in ("a", 1), ("a", 1), ("b", 2):
+        bank.value("SELECT count(*) FROM account")
+        holdfast.once_in(bank.db, name + key)(bank.deposit)()
+        bank.db.rollback()
+        assert bank.balance == balance
+    bank.value("SELECT balance FROM account")
+    with pytest.raises(KeyError), holdfast.once_in(bank.db, name):
+        bank.deposit()
+        raise KeyError
+    bank.db.commit()
+    assert bank.balance == 2
+
+
+@only("session", "core")
+def test_it_commits_with_a_lock_and_retries_after_a_read(bank, local, name):
+    bank.value("SELECT balance FROM account")
+    holdfast.once_in(bank.db, name, lock=local.lock(name), retries=1)(bank.deposit)()
+    assert bank.balance == 1
+
+
+@only("session")
+def test_a_login_keeps_its_object(bank, name):
+    bank.db.expire_on_commit = True
+    row = bank.db.get(Row, 1)
+    with holdfast.once_in(bank.db, name):
+        assert "balance" in vars(row) and bank.db.expire_on_commit
+
+
+@only("plain", "session", "core", "django")
+@pytest.mark.parametrize("earlier", ["write", "row lock", "lock_in"])
+def test_it_refuses_an_implicit_transaction_that_has_written_or_locked(bank, name, earlier):
     if bank.layer == "django":
         bank.db.set_autocommit(False)
-    needs_write = (bank.driver, bank.layer) == ("sqlite3", "plain")
-    bank.run("UPDATE account SET id = id" if needs_write else "SELECT balance FROM account")
+    if earlier == "lock_in":
+        holdfast.lock_in(bank.db, name)
+    elif earlier == "write" or bank.dialect == "sqlite":
+        bank.deposit()
+    else:
+        bank.value("SELECT balance FROM account FOR UPDATE")
+    with pytest.raises(holdfast.TransactionError, match="neither commit nor join"), holdfast.once_in(bank.db, name):
+        pytest.fail("entered")
+    bank.db.rollback()
+    assert bank.balance == 0
 
 
-@only("plain", "sqlite3-session", "psycopg-core", "psycopg-django")
-@pytest.mark.parametrize("end", ["commit", "rollback", None])
-def test_work_that_ends_without_a_commit_is_reported(bank, name, caplog, end):
-    caplog.set_level("INFO", "holdfast")
-    with closing(Bank(f"{bank.driver}-{bank.layer}", bank.url)) as own:
-        begin_implicitly(own)
-        holdfast.once_in(own.db, name)(own.deposit)()
-        if end:
-            getattr(own.db, end)()
-        own.run("SELECT balance FROM account")
-    levels = [record.levelname for record in caplog.records if name in record.message and "commit=" in record.message]
-    assert levels == ([] if end == "commit" else ["WARNING"])
-    assert bank.balance == (end == "commit")
+@only("sqlite3-session", "psycopg-session")
+@pytest.mark.parametrize("earlier", ["change", "savepoint", "function", "connection"])
+def test_it_refuses_a_session_that_may_have_done_more_than_read(bank, name, earlier):
+    row = bank.db.get(Row, 1)
+    if earlier == "change":
+        row.balance = 5
+    elif earlier == "savepoint":
+        bank.db.begin_nested()
+    elif earlier == "function":
+        bank.value("SELECT random()")
+    with pytest.raises(holdfast.TransactionError, match="neither commit nor join"):
+        holdfast.once_in(bank.db.connection() if earlier == "connection" else bank.db, name)(bank.deposit)()
 
 
-@only("sqlite3-plain", "psycopg2-plain")
-@pytest.mark.filterwarnings("ignore::ResourceWarning")
-def test_a_native_connection_in_its_with_statement_and_dropped(bank, name, caplog):
-    for loses in False, True:
-        own = Bank(f"{bank.driver}-plain", bank.url)
-        with own.db:
-            begin_implicitly(own)
-            holdfast.once_in(own.db, f"{name}{loses}")(own.deposit)()
-        begin_implicitly(own)
-        if loses:
-            holdfast.once_in(own.db, name)(own.deposit)()
-        del own
-        gc.collect()
-        assert ("without a commit" in caplog.text) == loses
-    assert bank.outside("UPDATE account SET id = id", "SELECT balance FROM account") == 2
+@only("pymysql-plain", "mysqldb-plain")
+def test_mysql_does_not_tell_what_a_driver_has_done(bank, name):
+    bank.value("SELECT balance FROM account")
+    with pytest.raises(holdfast.TransactionError, match="autocommit on"):
+        holdfast.once_in(bank.db, name)(bank.deposit)()
 
 
-@only("plain")
-def test_a_commit_by_a_statement_and_an_exception_give_no_warning(bank, name, caplog):
-    for key in "committed", "raised":
-        with suppress(KeyError), bank.rival() as own:
-            begin_implicitly(own)
-            holdfast.once_in(own.db, name + key)(own.deposit)()
-            if key == "raised":
-                raise KeyError
-            own.run("COMMIT")
-    assert not caplog.text and bank.balance == 1
+@only("psycopg-plain", "psycopg2-plain")
+def test_a_read_keeps_its_local_settings(bank, name):
+    bank.run("SET LOCAL app.tenant = 'north'")
+    assert holdfast.once_in(bank.db, name)(lambda: bank.value("SHOW app.tenant"))() == "north"
+    with bank.declared():  # psycopg2 would refuse that if Holdfast had not left its own with statement
+        assert bank.outside(f"SELECT count(*) FROM holdfast_done WHERE name = '{name}'") == 1
+
+
+@only("psycopg-core", "sqlite3-core")
+def test_the_session_of_a_test_behaves_as_in_production(bank, name):
+    with bank.db.begin() as outer:
+        bank.deposit()
+        with sqlalchemy.orm.Session(bank.db, join_transaction_mode="create_savepoint") as session:
+            row = session.get(Row, 1)
+            with holdfast.once_in(session, name):
+                row.balance += 1
+        assert bank.value("SELECT balance FROM account") == 2
+        outer.rollback()
+    assert bank.balance == 0
 
 
 @only("sqlite3-plain")
-def test_a_session_that_is_open_at_the_exit_is_reported(bank, python, capfd):
-    code = """
-        import sqlalchemy.orm
-        session = sqlalchemy.orm.Session(sqlalchemy.create_engine("sqlite:///bank.db"))
-        session.scalar(sqlalchemy.select(1))
-        with holdfast.once_in(session, name):
-            pass
-        """
-    assert python(None, code).wait(3 * PATIENCE) == 0 and "without a commit" in capfd.readouterr().err
+@pytest.mark.parametrize("imports", ["holdfast, sqlalchemy.orm", "sqlalchemy.orm, holdfast"])
+def test_the_first_request_of_a_process_commits(bank, imports):
+    code = f"""
+import {imports}
+session = sqlalchemy.orm.Session(sqlalchemy.create_engine("sqlite:///bank.db"))
+session.scalar(sqlalchemy.select(1))
+with holdfast.once_in(session, "first"):
+    session.execute(sqlalchemy.text("UPDATE account SET balance = 1"))
+"""
+    subprocess.run([sys.executable, "-c", code], check=True, timeout=3 * PATIENCE)
+    assert bank.balance == 1
+
+
+@only("sqlite3-plain", "psycopg-plain", "pymysql-plain")
+def test_a_mark_is_kept_for_ever(bank, name):
+    holdfast.once_in(bank.db, name)(bank.deposit)()
+    far = "julianday('4000-01-01')" if bank.dialect == "sqlite" else "'4000-01-01'"
+    assert bank.outside(f"SELECT count(*) FROM holdfast_done WHERE name = '{name}' AND expires_at > {far}") == 1
+
+
+def test_wrong_arguments_are_refused_before_anything_is_sent():
+    for key in "", "k" * 100_000:
+        with pytest.raises(holdfast.InvalidArgument, match="1 to 2048 bytes") as refusal:
+            holdfast.once_in(None, key)
+        assert len(str(refusal.value)) < 200
+    with pytest.raises(holdfast.InvalidArgument, match="commit=False"):
+        holdfast.once_in(None, "key", commit=False)
 
 
 @only("plain", "psycopg-session", "psycopg-django")
 def test_a_block_that_must_commit(bank, name):
     deposit = holdfast.once_in(bank.db, name, commit=True)(bank.deposit)
-    with bank.begun(), pytest.raises(holdfast.TransactionError, match="commit=True"):
+    with bank.declared(), pytest.raises(holdfast.TransactionError, match="commit=True"):
         deposit()
     deposit(), deposit()
     assert bank.balance == 1
@@ -272,11 +330,12 @@ def test_a_dict_or_list_as_the_request(bank, local, name):
 
 
 @pytest.fixture
-def second(bank):
+def second(bank, monkeypatch):
     """The database in which the bank's session keeps its objects."""
     with closing(Bank("sqlite3-core", "second.db")) as second:
         second.outside("CREATE TABLE account AS SELECT 1 AS id, 0 AS balance")
         bank.db.bind_mapper(Row, second.engine)
+        monkeypatch.setattr(escapes, "_allowed", {second.engine.url})
         yield second
 
 
@@ -288,7 +347,7 @@ def test_a_second_bind_ends_with_the_session(bank, second, name):
             bank.db.get(Row, 1).balance += 1
         end()
     assert second.balance == 1
-    with bank.begun():
+    with bank.declared():
         with holdfast.once_in(bank.db, name + "read"):
             bank.db.query(Row).all()
         second.outside("DELETE FROM account")  # the read has left no lock
@@ -299,7 +358,7 @@ def test_a_second_bind_ends_with_the_session(bank, second, name):
 @pytest.mark.filterwarnings("ignore:transaction already deassociated")  # as after any partial commit
 def test_the_mark_commits_after_a_second_bind(bank, second, name, caplog, form):
     def deposit():
-        with closing(bank.db), nullcontext() if form == "own" else bank.begun():
+        with closing(bank.db), nullcontext() if form == "own" else bank.declared():
             with holdfast.once_in(bank.db.connection() if form == "connection" else bank.db, name) as job:
                 assert not job.done
                 bank.db.get(Row, 1).balance += 1
@@ -322,10 +381,11 @@ def test_the_mark_commits_after_a_second_bind(bank, second, name, caplog, form):
 
 @only("sqlite3-session")
 @pytest.mark.parametrize("bind", ["engine", "db"])
-def test_a_block_that_must_commit_refuses_a_second_bind(bank, second, name, bind):
+def test_a_second_bind_is_refused(bank, second, name, bind):
+    escapes._allowed.clear()
     second.run("SELECT 1")
     bank.db.bind_mapper(Row, getattr(second, bind))
-    with pytest.raises(holdfast.TransactionError, match="second bind"), holdfast.once_in(bank.db, name, commit=True):
+    with pytest.raises(holdfast.TransactionError, match="another bind"), holdfast.once_in(bank.db, name):
         bank.db.add(Row(id=2, balance=1))
     assert second.outside("SELECT sum(balance) FROM account") == bank.outside("SELECT count(*) FROM holdfast_done") == 0
 
@@ -335,7 +395,7 @@ def test_a_block_that_must_commit_refuses_a_second_bind(bank, second, name, bind
 def test_a_rollback_on_the_connection_of_a_session_discards_its_changes(bank, name, change):
     holdfast.once_in(bank.db, name + "done")(bank.deposit)()
     for key in "done", "failing":
-        with bank.begun(), suppress(KeyError), holdfast.once_in(bank.db.connection(), name + key) as job:
+        with bank.declared(), suppress(KeyError), holdfast.once_in(bank.db.connection(), name + key) as job:
             if change == "update":
                 bank.db.get(Row, 1).balance += 1
             else:
@@ -346,9 +406,37 @@ def test_a_rollback_on_the_connection_of_a_session_discards_its_changes(bank, na
 
 
 @only("sqlite3-session")
+def test_a_rollback_on_the_connection_of_a_session_undoes_what_it_has_flushed(bank, name):
+    with bank.begun():
+        row, new = bank.db.get(Row, 1), Row(id=2, balance=1)
+        with suppress(KeyError), holdfast.once_in(bank.db.connection(), name):
+            row.balance += 1
+            bank.db.add(new)
+            bank.db.flush()
+            raise KeyError
+        assert row.balance == 0 and bank.db.get(Row, 2) is None
+
+
+@only("psycopg-django")
+def test_no_tenant_gets_the_mark_of_another(bank, local, name):
+    def run(tenant, key=name):
+        bank.db.schema_name = tenant  # as in the backend of django-tenants
+        return holdfast.once_in(bank.db, key)(lambda: tenant)()
+
+    assert [run(tenant) for tenant in ("north", "south", "north")] == ["north", "south", "north"]
+    assert run("public", name + "shared") == "public"
+    with pytest.raises(holdfast.Mismatch, match="unknown tenant"):
+        run("north", name + "shared")
+    assert local.once(name + "job").transaction(bank.db)(lambda: 1)() == 1
+    bank.db.schema_name = "south"
+    with pytest.raises(holdfast.Mismatch, match="no mark"):
+        local.once(name + "job").transaction(bank.db)(lambda: 2)()
+
+
+@only("sqlite3-session")
 def test_a_session_cannot_commit_after_its_connection_has_lost_a_change(bank, name):
     def deposit_before(block):
-        with bank.begun():
+        with bank.declared():
             bank.db.get(Row, 1).balance += 1
             with holdfast.once_in(bank.db.connection(), name):
                 block()
@@ -360,30 +448,12 @@ def test_a_session_cannot_commit_after_its_connection_has_lost_a_change(bank, na
     assert bank.balance == 2
 
 
-@only("sqlite3-session", "psycopg-session")
-def test_a_transaction_that_a_savepoint_has_begun_is_reported(bank, name, caplog):
-    with bank.db, bank.db.begin_nested():
-        holdfast.once_in(bank.db, name)(bank.deposit)()
-    assert ("without a commit" in caplog.text) == (bank.balance == 0)  # sqlite3 commits with the savepoint
-
-
-@only("sqlite3-session", "psycopg-plain")
-def test_an_earlier_exception_does_not_hide_the_warning(bank, name, caplog):
-    try:
-        raise KeyError
-    except KeyError:
-        begin_implicitly(bank)
-        holdfast.once_in(bank.db, name)(bank.deposit)()
-        bank.close()
-    assert "without a commit" in caplog.text
-
-
 @pytest.mark.parametrize("nested", [False, True])
 @only("psycopg-plain", "psycopg-autocommit")
 def test_a_replay_keeps_the_prepared_statements(bank, name, nested):
     with holdfast.once_in(bank.db, name):
         bank.db.execute("SELECT 'mine'", prepare=True)
-    with bank.begun() if nested else nullcontext(), holdfast.once_in(bank.db, name) as job:
+    with bank.declared() if nested else nullcontext(), holdfast.once_in(bank.db, name) as job:
         assert job.done
     assert bank.value("SELECT count(*) FROM pg_prepared_statements WHERE statement = 'SELECT ''mine'''") == 1
 
@@ -410,17 +480,17 @@ def test_a_replay_in_which_a_statement_fails_drops_them_all(bank, name):
 @pytest.mark.parametrize("setting", ["standard_conforming_strings = off", "client_encoding = 'LATIN1'"])
 @only("psycopg-plain")
 def test_a_key_in_a_script_is_the_key_of_a_parameter(bank, name, setting):
-    with bank.begun():
+    with bank.declared():
         bank.run(f"SET {setting}")
     for key in name, name + "'; COMMIT; --", name + "\\' %s é\n":
         assert holdfast.once_in(bank.db, key)(lambda: b"\\'\0")() == b"\\'\0"
-        with bank.begun(), holdfast.once_in(bank.db, key) as job:
+        with bank.declared(), holdfast.once_in(bank.db, key) as job:
             assert (job.done, job.result) == (True, b"\\'\0")
 
 
 @only("psycopg-session", "psycopg2-session")
 def test_the_routines_take_a_script_without_standard_strings(bank, local, name):
-    with bank.begun():
+    with bank.declared():
         bank.run("SET standard_conforming_strings = off")
         local.lock(name).join(bank.db)
         holdfast.lock_in(bank.db, name + "other")

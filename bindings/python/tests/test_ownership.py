@@ -172,10 +172,11 @@ def test_a_condition_gives_up_all_levels(local, name):
 
 def test_the_options_of_a_reentry_are_not_ignored(local, name):
     lost = threading.Event()
-    inner = local.lock(name, reentrant=True, lease=5, on_lost=lambda _: lost.set())
+    inner = local.lock(name, reentrant=True, on_lost=lambda _: lost.set())
     with pytest.raises(holdfast.LockLost), local.lock(name, reentrant=True):
-        with pytest.warns(UserWarning, match="lease"):
-            inner.acquire()
+        with pytest.raises(holdfast.InvalidArgument, match="lease"):
+            local.lock(name, reentrant=True, lease=5).acquire()
+        inner.acquire()
         local.break_lock(name)
         inner.renew()
     assert lost.wait(PATIENCE)

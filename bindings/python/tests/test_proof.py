@@ -146,15 +146,6 @@ async def test_a_raw_savepoint_of_an_async_engine(vault, way):
     assert vault.balance == 1
 
 
-@only("mysqldb-django")
-def test_the_work_may_analyze_its_table(vault):
-    with vault.begun(), holdfast.lock_in(vault.db, NAME):
-        vault.deposit()
-        vault.run("ANALYZE TABLE account")
-        let_a_rival_commit(vault)
-    assert vault.balance == 1 and permission(vault) is None
-
-
 @only("pymysql-session", "mysqldb-django", "pymysql-plain")
 def test_the_work_must_return_from_another_database(vault):
     own = vault.url.rpartition("/")[2]
@@ -193,12 +184,14 @@ def test_a_deadlock_among_unbuffered_rows_fails_the_block(vault):
     assert vault.balance == has_autocommit and permission(vault) is None
 
 
-@only("pymysql-session")
-def test_a_statement_that_commits_implicitly_gets_a_warning(vault, caplog, monkeypatch):
-    monkeypatch.setattr("holdfast._guards.state.permission._warned", {})
-    with vault.begun(), holdfast.lock_in(vault.db, NAME):
-        vault.run("DROP TABLE IF EXISTS nothing")
-    assert "run without their lock" in caplog.text
+@only("pymysql-session", "mysqldb-django")
+@pytest.mark.parametrize("sql", ["DROP TABLE IF EXISTS nothing", "ANALYZE TABLE account"])
+def test_a_statement_that_commits_implicitly_is_refused(vault, sql):
+    with pytest.raises(holdfast.TransactionError, match="without their lock"), vault.begun():
+        holdfast.lock_in(vault.db, NAME)
+        vault.deposit()
+        vault.run(sql)
+    assert vault.balance == 0 and permission(vault) is None
 
 
 @only("plain", "mysqldb-autocommit")

@@ -182,7 +182,7 @@ def test_a_bare_driver_may_write_inside_a_block(vault, name):
                 later.enter_context(holdfast.lock_in(vault.db, "account:1"))
             vault.deposit()
         assert vault.value("SELECT @holdfast_passed") is None
-    for key, outer in ("own", nullcontext), ("joined", vault.begun):
+    for key, outer in ("own", nullcontext), ("joined", vault.declared):
         with outer(), holdfast.once_in(vault.db, name + key):
             with suppress(KeyError), holdfast.once_in(vault.db, name):
                 holdfast.lock_in(vault.db, "account:1")

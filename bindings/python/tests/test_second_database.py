@@ -56,7 +56,7 @@ def shop(tmp_path):
 
 @FORMS
 @only("sqlite3-django")
-def test_another_alias_warns_once(bank, second, local, name, form, caplog):
+def test_another_alias_is_refused(bank, second, local, name, form):
     with guarded(form, bank.db, bank.begun, local.lock(name + "right")):
         bank.deposit()
         second.value("SELECT balance FROM account")
@@ -64,30 +64,27 @@ def test_another_alias_warns_once(bank, second, local, name, form, caplog):
             second.deposit()
         bank.db.on_commit(second.deposit)
     second.deposit()
-    assert not caplog.messages
-    with guarded(form, bank.db, bank.begun, local.lock(name)):
-        second.deposit()
-        second.deposit()
-    (message,) = caplog.messages
-    assert f"allow_second_database({second.db.alias!r})" in message
+    with pytest.raises(holdfast.TransactionError, match=rf"allow_second_database\({second.db.alias!r}"):
+        with guarded(form, bank.db, bank.begun, local.lock(name)):
+            second.deposit()
+    assert second.balance == 3
 
 
 @only("sqlite3-django")
 @pytest.mark.filterwarnings("ignore")
-def test_no_interruption_leaves_an_alias_guarded(bank, second, name, caplog):
+def test_no_interruption_leaves_an_alias_guarded(bank, second, name):
     def lock():
         with bank.begun():
             holdfast.lock_in(bank.db, name)
 
-    for step in interruptions(lock):
+    for _ in interruptions(lock):
         bank.db.rollback()
         second.deposit()
-        assert not [message for message in caplog.messages if "allow_second_database" in message], step
 
 
 @only("sqlite3-django")
 @pytest.mark.parametrize("is_allowed", [False, True])
-def test_an_alias_that_connects_inside_the_block(bank, second, local, name, is_allowed, caplog):
+def test_an_alias_that_connects_inside_the_block(bank, second, local, name, is_allowed):
     def work():
         with closing(connections[bank.db.alias]) as db, local.lock(name).transaction(db):
             with closing(connections[second.db.alias]) as other, other.cursor() as cursor:
@@ -96,30 +93,28 @@ def test_an_alias_that_connects_inside_the_block(bank, second, local, name, is_a
     if is_allowed:
         holdfast.allow_second_database(second.db.alias)
     with ThreadPoolExecutor() as pool:
-        pool.submit(work).result()
-    assert len(caplog.messages) == (not is_allowed)
+        error = pool.submit(work).exception()
+    assert isinstance(error, type(None) if is_allowed else holdfast.TransactionError) and second.balance == is_allowed
 
 
 @FORMS
-def test_another_bind_warns_once(shop, local, name, form, caplog):
+def test_another_bind_is_refused(shop, local, name, form):
     db, Entry = shop
     with guarded(form, db.session, db.session.begin, local.lock(name + "reads")):
         Entry.query.count()
     with db.session.begin():
         db.session.add(Entry())
-    assert not caplog.messages
-    for suffix in "ab":
-        with guarded(form, db.session, db.session.begin, local.lock(name + suffix)):
+    with pytest.raises(holdfast.TransactionError, match=r"logs\.db"), local.lock(name + "outer"):
+        with guarded(form, db.session, db.session.begin, local.lock(name)):
             db.session.add(Entry())
-    (message,) = caplog.messages
-    assert "logs.db" in message and Entry.query.count() == 3
+    assert Entry.query.count() == 1
 
 
-def test_a_declared_bind_commits_with_the_work(shop, name, caplog):
+def test_a_declared_bind_commits_with_the_work(shop, name):
     db, Entry = shop
     with pytest.raises(TypeError, match="engine"):
         holdfast.allow_second_database(db.session)
     holdfast.allow_second_database(db.engines["logs"])
     for _ in range(2):
         holdfast.once_in(db.session, name, commit=True)(db.session.add)(Entry())
-    assert not caplog.messages and Entry.query.count() == 1
+    assert Entry.query.count() == 1

@@ -18,7 +18,7 @@ from async_databases import DEPOSIT, begun, opened, run, through
 from databases import Bank, connect, only, scratch
 from support import PATIENCE, figure, in_loop, until, variants
 
-ENDED = "it may have ended this transaction"
+ENDED = "may have ended this transaction"
 
 
 @contextmanager

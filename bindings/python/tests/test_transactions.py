@@ -174,7 +174,7 @@ def test_the_lock_is_held_during_every_statement(bank, local, name):
         with lock.transaction(bank.db):
             bank.deposit()
         assert "RELEASE holdfast" in held and all(held.values())
-        assert len([sql for sql in held if not sql.startswith("--")]) == statements
+        assert len([sql for sql in held if not sql.startswith(("--", "PRAGMA"))]) == statements
 
 
 @only("sqlite3-plain")
@@ -217,15 +217,14 @@ def test_an_old_psycopg_is_refused(local, name, monkeypatch):
     assert is_free(local, name)
 
 
-def test_an_old_sqlalchemy_gets_one_warning(local, name, monkeypatch, caplog, tmp_path):
+def test_an_old_sqlalchemy_is_refused_where_it_could_hide_a_transaction(local, name, monkeypatch, tmp_path):
     monkeypatch.setattr(sqlalchemy, "__version__", "1.4.54")
     engine = sqlalchemy.create_engine(f"sqlite:///{tmp_path}/bank", poolclass=sqlalchemy.NullPool)
-    for _ in range(2):
-        with sqlalchemy.orm.sessionmaker(engine)() as session:  # each sessionmaker has a class of its own
-            holdfast.install_guards(session)
-            with local.lock(name).transaction(session):
-                pass
-    assert caplog.text.count("upgrade to SQLAlchemy 2.0") == 1
+    with sqlalchemy.orm.Session(engine) as session:
+        holdfast.install_guards(session)
+        local.lock(name).transaction(session)(lambda: None)()
+    with engine.connect() as connection, pytest.raises(holdfast.Unsupported, match="pass a Session"):
+        local.lock(name).transaction(connection)(pytest.fail)()
 
 
 @only("psycopg-plain", "psycopg2-plain")
@@ -443,13 +442,14 @@ def test_a_timeout_outlasts_that_of_sqlite(local, name):
 
 
 @only("plain")
-def test_a_store_that_says_done_without_a_row_is_logged(bank, local, name, caplog):
+def test_a_store_that_says_done_without_a_row_is_refused(bank, local, name, caplog):
     for _ in range(2):
         local.once(name).transaction(bank.db)(bank.deposit)()
     assert not caplog.text
     bank.outside("DELETE FROM holdfast_done")
-    local.once(name).transaction(bank.db)(bank.deposit)()
-    assert "has no mark" in caplog.text and bank.balance == 1
+    with pytest.raises(holdfast.Mismatch, match="has no mark"):
+        local.once(name).transaction(bank.db)(bank.deposit)()
+    assert bank.balance == 1
 
 
 @only("sqlite3-plain")

@@ -64,8 +64,8 @@ store is closed. So prefer `with` to `acquire()`, and under asyncio install hand
 
 Child processes
 ---------------
-A forked child connects to the store again by itself, and holds none of its parent's locks. It does not share a
-`memory:` store with its parent, and gets a warning if it uses one. An open store runs threads, and Python warns of a
+A forked child connects to the store again by itself, and holds none of its parent's locks. It cannot share a
+`memory:` store that its parent has opened, and gets Unsupported. An open store runs threads, and Python warns of a
 fork in a process that has threads. To avoid that warning, open the store with `lazy=True`, and do not use it before the
 fork. On macOS, do not use `sqlite:` in a forked child, because Apple's SQLite may crash there. By default,
 `multiprocessing` does not fork on macOS.
@@ -91,10 +91,10 @@ Limits
 
 from __future__ import annotations
 
-from . import _sqlite  # noqa: F401
+from . import _libraries  # noqa: F401
 
 # isort: split
-from . import _native
+from . import _native, _sqlalchemy_events
 from ._all import MultiLock
 from ._connection import Connection, DefaultConnection
 from ._decorator import PerCall
@@ -142,6 +142,8 @@ from ._transaction import Transaction
 __version__ = _native.VERSION
 
 default_store = Store(lazy=True)
+
+_sqlalchemy_events.listen()
 
 
 def configure(

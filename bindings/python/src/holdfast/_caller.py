@@ -101,6 +101,11 @@ def register(value: object) -> None:
     _registered.set((*entries, ref(value)))
 
 
+def registered() -> list[object]:
+    """Return the values of the current context. Those that have died are None."""
+    return [entry() for entry in _registered.get()]
+
+
 def is_registered(value: object) -> bool:
     return ref(value) in _registered.get()
 
@@ -114,7 +119,7 @@ class Caller:
     pooled     a thread pool made the call, or resumed that generator, on behalf of code that runs elsewhere
     """
 
-    __slots__ = ("__weakref__", "generator", "job", "pooled", "runner", "site", "thread")
+    __slots__ = ("__weakref__", "generator", "job", "plain_grant", "pooled", "runner", "site", "thread")
 
     def __init__(self, method: FrameType | None = None) -> None:
         self.runner = runner()
@@ -122,6 +127,7 @@ class Caller:
         self.site: object = None
         self.generator: FrameType | None = None
         self.pooled = False
+        self.plain_grant: object = None  # see _plain.py
         frame = (method or sys._getframe(1)).f_back
         while frame and self._passes_through(frame):
             frame = frame.f_back

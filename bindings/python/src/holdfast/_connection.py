@@ -14,7 +14,7 @@ from weakref import WeakSet
 
 from . import _aio, _green, _records, _system
 from ._claims import log
-from ._errors import Closed, Error, InvalidArgument, Unreachable
+from ._errors import Closed, Error, InvalidArgument, Unreachable, Unsupported
 from ._metrics.meter import Meter
 from ._metrics.process import this_process
 from ._mutex import Mutex, new_mutex
@@ -125,6 +125,9 @@ class Connection:
 
     def _open(self) -> Client:
         _refuse_removed_variable()
+        if self._client and self.is_private():
+            text = "a forked child cannot use its parent's memory: store, because it would not exclude the parent"
+            raise Unsupported(f"{text}; use {_system.SHARED_STORE}")
         url = self._url or os.environ.get("HOLDFAST_STORE")
         url = url or read_store_file() or url
         _system.refuse_test_store_of_parent(url)
@@ -146,9 +149,6 @@ class Connection:
         elif not url and "SUDO_USER" in os.environ and os.isatty(2):
             text = "sudo drops HOLDFAST_STORE, so locks are in %s; write the store's URL into /etc/holdfast/store"
             log.warning(text, self.shown_url)
-        if self._client and self.is_private():
-            text = "a forked child gets its own memory: store, which does not exclude the parent; use sqlite:"
-            warnings.warn(text, RuntimeWarning, stacklevel=1)
 
 
 class DefaultConnection:

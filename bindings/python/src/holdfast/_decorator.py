@@ -6,13 +6,12 @@ from __future__ import annotations
 import contextlib
 import functools
 import re
-import warnings
 from collections.abc import Callable, Coroutine, Iterator
 from itertools import zip_longest
 from types import AsyncGeneratorType, FunctionType, GeneratorType, MethodType
 from typing import TYPE_CHECKING, Any, NoReturn, TypeVar, cast
 
-from ._errors import InvalidArgument, Mismatch
+from ._errors import InvalidArgument
 from ._options import Seconds
 
 if TYPE_CHECKING:
@@ -20,37 +19,31 @@ if TYPE_CHECKING:
 
 Function = TypeVar("Function", bound=Callable[..., Any])
 Arguments = tuple[tuple[Any, ...], dict[str, Any]]
-Check = Callable[[Arguments], None]
 
 _FUNCTIONS = (FunctionType, MethodType, functools.partial)
 
 
-def decorate(function: Function, guard_for: Callable[[Arguments], Any], check: Check | None) -> Function:
+def decorate(function: Function, guard_for: Callable[[Arguments], Any]) -> Function:
     """Wrap a function, so that each call runs inside the object that `guard_for` returns for its arguments.
 
     That object is a lock, a `Once` or a `Transaction`. It has the flag _stores_result, and the methods _run() and
     _run_async(), which take the work.
     """
 
-    def guard(arguments: Arguments) -> Any:
-        if check:
-            check(arguments)
-        return guard_for(arguments)
-
     def finish(around: Any, result: object) -> object:
         if around._stores_result:
             result = _collected(function, result)
-        return _finished(function, result, getattr(around, "_allows_lazy_result", False))
+        return _finished(function, result)
 
     def call(*args: object, **kwargs: object) -> object:
-        around = guard((args, kwargs))
+        around = guard_for((args, kwargs))
         return around._run(lambda: finish(around, function(*args, **kwargs)))
 
     async def call_async(*args: object, **kwargs: object) -> object:
         async def work() -> object:
             return finish(around, await function(*args, **kwargs))
 
-        around = guard((args, kwargs))
+        around = guard_for((args, kwargs))
         return await around._run_async(work)
 
     return cast(Function, functools.wraps(function)(call_async if _is_async(function) else call))
@@ -76,29 +69,21 @@ def _collected(function: Any, result: object) -> object:
     return list(result)
 
 
-def _finished(function: Any, result: Any, allows_lazy: bool) -> object:
+def _finished(function: Any, result: Any) -> object:
     """Refuse a result whose work is still to come. Only the call shows whether a wrapper runs what it wraps."""
     import inspect
 
-    wrapped = inspect.unwrap(function)
+    is_awaitable = hasattr(type(result), "__await__")
+    wraps_coroutine = is_awaitable and inspect.iscoroutinefunction(inspect.unwrap(function)) and not _is_async(function)
     if isinstance(result, Coroutine):
         result.close()
-    elif hasattr(type(result), "__await__") and inspect.iscoroutinefunction(wrapped) and not _is_async(function):
+    elif wraps_coroutine or (is_awaitable and hasattr(result, "done") and not result.done()):
         getattr(result, "cancel", bool)()
-    elif hasattr(type(result), "__await__") and hasattr(result, "done") and not result.done():
-        warnings.warn("the decorated function returned a task, which goes on after the release", stacklevel=2)
-        return result  # it may be meant to, so it is not refused
-    elif isinstance(result, GeneratorType) and result.__name__ == "<genexpr>":
-        return result  # the function's body has run
     elif not isinstance(result, (GeneratorType, AsyncGeneratorType, contextlib._GeneratorContextManagerBase)):
         return result
-    elif allows_lazy and not (inspect.isgeneratorfunction(wrapped) or inspect.isasyncgenfunction(wrapped)):
-        kind = type(result).__name__
-        warnings.warn(f"the decorated function returned a {kind}, which runs after the release", stacklevel=2)
-        return result  # the function's body has run, and may have done all the work
     raise TypeError(
-        f"the decorated function returned a {type(result).__name__}, which would run after the release; "
-        "put this decorator directly above the async def, or use a with statement inside the function"
+        f"the decorated function returned a {type(result).__name__}, which would run after the release; finish that "
+        "work in the function, put this decorator directly above the async def, or use a with statement"
     )
 
 
@@ -132,47 +117,19 @@ def _positional(function: Callable[..., Any]) -> list[Parameter]:
     return [p for p in _parameters(function) if p.kind in (p.POSITIONAL_ONLY, p.POSITIONAL_OR_KEYWORD)]
 
 
-def _template_fields(function: Callable[..., Any], texts: tuple[object, ...]) -> list[str]:
-    fields = [field for text in texts if isinstance(text, str) for field in re.findall(r"\{(\w+)[^{}]*\}", text)]
-    return [field for field in dict.fromkeys(fields) if field in _named_parameters(function)]
-
-
-def _advice(fields: list[str]) -> str:
-    return (
-        f"{{{fields[0]}}} looks like a template, but braces are literal and all calls share the text; "
-        f'to build it from the arguments, pass a function: lambda {", ".join(fields)}: f"..."; '
-        'to keep it literal, as a hash tag, pass lambda: "..."'
-    )
-
-
-def warn_of_template(function: Callable[..., Any], *texts: object) -> None:
-    """Warn if a literal has a parameter's name in braces, or another placeholder."""
-    if fields := _template_fields(function, texts):
-        warnings.warn(_advice(fields), stacklevel=3)
-        return
-    for text in texts:
-        if isinstance(text, str) and re.search(r"\{0?\}|%(\(\w+\))?[sd]\b", text) and _named_parameters(function):
-            warnings.warn(f"{text!r} looks like a template, but all calls share it; pass a function", stacklevel=3)
-
-
-def refuse_template(function: Callable[..., Any], *texts: object) -> Check | None:
-    """Warn like warn_of_template(), and return a check of each call's arguments, or None if no check is needed.
-
-    The check refuses a second value of the parameter in braces, because that call would get the first one's result.
-    """
-    if not (fields := _template_fields(function, texts)):
-        warn_of_template(function, *texts)
-        return None
-    warnings.warn(_advice(fields), stacklevel=4)
-    bind = _by_name(function)
-    first: dict[str, object] = {}
-
-    def check(arguments: Arguments) -> None:
-        values = bind(arguments)
-        if any(first.setdefault(field, values[field]) != values[field] for field in fields):
-            raise Mismatch(_advice(fields))
-
-    return check
+def refuse_template(function: Callable[..., Any], *texts: object) -> None:
+    """Raise if a literal has a parameter's name in braces, or another placeholder."""
+    parameters = _named_parameters(function)
+    for text in texts if parameters else ():
+        if not isinstance(text, str) or text == "{}":  # a request may be JSON
+            continue
+        fields = [field for field in dict.fromkeys(re.findall(r"\{(\w+)[^{}]*\}", text)) if field in parameters]
+        if fields or re.search(r"\{0?\}|%(\(\w+\))?[sd]\b", text):
+            raise InvalidArgument(
+                f"{text!r:.100} looks like a template, but all calls would share it; to build it from the arguments, "
+                f'pass a function: lambda {", ".join(fields or parameters)}: f"..."; to keep it literal, as a hash '
+                'tag, pass lambda: "..."'
+            )
 
 
 def _builder(function: Callable[..., Any], part: Any) -> Callable[[Arguments], object]:
@@ -259,14 +216,14 @@ class PerCall:
 
     - It decorates a plain function or a coroutine function. Put it directly above the `async def`. A plain function
       that returns a coroutine raises TypeError, because the coroutine would run after the release.
-    - A generator function raises TypeError for the same reason. If a plain function returns a generator, a lock warns,
-      and `once()` and `once_in()` turn the generator into a list.
+    - A generator function raises TypeError for the same reason, and so does a function that returns an unfinished task,
+      which is cancelled. If a plain function returns a generator, a lock raises TypeError, and `once()` and `once_in()`
+      turn the generator into a list.
     - `once()` and `once_in()` do not call the function if the work is done, and return the result of the first success.
       A result of None becomes b"".
-    - Braces in a name are literal, so all calls share the name "charge:{order}". If the function has a parameter
-      `order`, you get a warning. `once()` and `once_in()` also raise Mismatch when the same process calls the function
-      with a second order. The placeholders `{}`, `{0}` and `%s` only cause the warning. If you do want such a name, as
-      for a hash tag of Redis, pass `lambda: "{tenant}:schema"`.
+    - Braces in a name are literal, so all calls would share the name "charge:{order}". If the function has a parameter
+      `order`, the decorator raises InvalidArgument. So it does for the placeholders `{}`, `{0}` and `%s`. If you do
+      want such a name, as for a hash tag of Redis, pass `lambda: "{tenant}:schema"`.
     """
 
     def __init__(self, make: Callable[..., Any], *parts: object) -> None:
@@ -277,9 +234,9 @@ class PerCall:
         """Decorate `function`, which may be a coroutine function."""
         if not callable(function):
             raise TypeError("a function was given as the name; did you write @holdfast.lock without (name)?")
-        warn_of_template(function, *self._parts)
+        refuse_template(function, *self._parts)
         builders = [_builder(function, part) for part in self._parts]
-        return decorate(function, lambda arguments: self._make(*[build(arguments) for build in builders]), None)
+        return decorate(function, lambda arguments: self._make(*[build(arguments) for build in builders]))
 
     def transaction(
         self,

@@ -3,7 +3,6 @@
 
 from __future__ import annotations
 
-import warnings
 from collections.abc import Callable, Iterable
 from datetime import tzinfo
 from typing import TYPE_CHECKING, Any, TypedDict, Union, overload
@@ -12,6 +11,7 @@ from ._all import MultiLock
 from ._attached import AttachedLock
 from ._connection import Connection, DefaultConnection
 from ._decorator import PerCall
+from ._errors import InvalidArgument
 from ._lock import Lock, OnLost
 from ._native import Claim
 from ._once import Once
@@ -114,7 +114,7 @@ class Factory:
         This is `lock()` with `fair=True`. `name`, `reentrant` and the `options` are those of `lock()`.
         """
         if not options.get("fair", True):
-            warnings.warn("fair() is fair even with fair=False; use lock()", stacklevel=2)
+            raise InvalidArgument("fair() is always fair; for fair=False, use lock()")
         options["fair"] = True
         return self._named("mutex", name, options, reentrant)
 

@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Optional, Union
+from typing import Any, Optional, Union
 from weakref import WeakSet
 
 from ._caller import Block, Caller, is_registered, register
@@ -41,6 +41,7 @@ class Grant:
         "pinned",
         "since_ms",
         "targets",
+        "uses",
         "watches",
     )
 
@@ -59,6 +60,7 @@ class Grant:
         self.callbacks: list[object] = []  # the on_lost functions of the watches
         self.parts: Sequence[Grant] = ()  # of `all`: the same claims, as the members' grants
         self.is_part = False
+        self.uses: set[Any] | None = None  # of a plain lock: the transactions that have run under it
         self.logs_loss = True  # False if a transaction logs the loss instead, or if this program has broken the lock
 
     def is_held(self) -> bool:

@@ -224,6 +224,11 @@ class Job(_result.Outcome, Stamped):
         spec = self._lock._targets[0][1]
         return Mark.of(spec.name, spec.request, spec.keep_ms, self._lock.claim.period)
 
+    def _least_keep_ms(self) -> int:
+        """Return how long the row of an earlier success was kept at least."""
+        period, keep_ms = self._lock.claim.period, self._lock._targets[0][1].keep_ms
+        return max(keep_ms, period[2] + _DAY_MS) if period else keep_ms or _DAY_MS
+
     def _stamps(self) -> list[str]:
         """Return the stamps to guard. The mark orders the runs of one key, so only a periodic job needs its stamp."""
         return [self.stamp] if self.period and not self.done else []

@@ -12,7 +12,7 @@ from ._errors import Busy, BusyDeadlock, Error
 from ._grants import Address, Grant, Journal
 from ._guards.transactions.outcomes import count_refusal
 from ._guards.transactions.steps import Flow
-from ._guards.transactions.waits import DEFAULT_WAIT_MS, waits_of
+from ._guards.transactions.waits import DEFAULT_WAIT_MS, limit_of
 from ._metrics.meter import Meter
 from ._options import FOREVER, Seconds, timeout_ms
 
@@ -127,8 +127,9 @@ def start(
 ) -> Coroutine[Any, Any, Any]:
     """Return the coroutine of a join. This is a plain function, so that it sees the calling task."""
     caller = Caller().register()
-    flow = Flow(caller, lock._meter(), db, refresh, expire, waits_of(timeout, within, DEFAULT_WAIT_MS), awaited)
+    flow = Flow(caller, lock._meter(), db, refresh, expire, limit_of(timeout, within), awaited)
     wait_ms = timeout_ms(timeout, DEFAULT_WAIT_MS if lock._wait_ms == FOREVER and within is None else lock._wait_ms)
+    flow.limit_by(lock._wait_ms)
     return _join(lock, flow, caller, wait_ms, awaited)
 
 
@@ -171,7 +172,7 @@ async def _join(lock: Joinable, flow: Flow, caller: Caller, wait_ms: int, awaite
     """A name that the transaction already has is only guarded again, since a savepoint may have undone its guard."""
     new = None
     try:
-        await flow.call(flow.database.begin_join, flow.is_strict)
+        await flow.call(flow.database.begin_join)
         held = flow.holds(map(_key, lock._targets))
         guarded = await flow.call(_guarded_by_blocks, lock, flow)
         if guarded and not lock._held_by(caller.runner):

@@ -6,14 +6,14 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Coroutine, Iterable, Sequence
 from typing import TYPE_CHECKING, Any
 
-from . import _aio, _claims, _join
+from . import _aio, _claims, _join, _plain
 from ._caller import Caller, runner
-from ._decorator import Function, decorate, warn_of_template
+from ._decorator import Function, decorate, refuse_template
 from ._errors import Busy, Unsupported
 from ._grants import Address, Journal
 from ._guarded import guarded
 from ._guards.support.blocking import complete
-from ._guards.transactions.waits import waits_of
+from ._guards.transactions.waits import limit_of
 from ._lock_base import finish_release, level_of, undo_entry
 from ._lock_transaction import TransactionalLock
 from ._loss import LostEvent
@@ -36,6 +36,17 @@ class Lock(TransactionalLock):
     A with statement raises Busy if the lock's timeout passes. It raises Unreachable instead if the store is still not
     answering when the wait ends. At its end, it raises LockLost if the lock was lost. But if the block has raised, that
     exception propagates, and the loss is only logged.
+
+    Transactions of Django and SQLAlchemy
+    -------------------------------------
+    If a transaction writes under a mutex or a writer, and is still open at the release, the store keeps the lock until
+    that transaction has ended. Its commit raises LockLost if the lock is lost meanwhile. The same caller may take the
+    lock again. A wait without a timeout for a kept lock of this process, or by a caller that keeps one, raises Deadlock
+    after 60 s.
+
+    At REPEATABLE READ, a transaction that has begun before the lock would read old data. With SQLAlchemy on MySQL,
+    Holdfast renews the snapshot if the transaction has only read. Otherwise a write that follows a read under the lock
+    raises TransactionError. None of this applies to a driver's connection, or to `once()`.
 
     Ownership
     ---------
@@ -78,7 +89,6 @@ class Lock(TransactionalLock):
     """
 
     _stores_result = False
-    _allows_lazy_result = True  # of a decorated function
     _has_explained_owned = False
 
     def __reduce__(self) -> tuple[object, ...]:
@@ -175,7 +185,7 @@ class Lock(TransactionalLock):
         """
         journal: Journal = []
         try:
-            self._acquire(Caller().register(), journal, self._wait_for(blocking, timeout), pin=True)
+            _plain.watch(self._acquire(Caller().register(), journal, self._wait_for(blocking, timeout), pin=True))
         except BaseException as error:
             undo_entry(self, journal)
             if isinstance(error, Busy):
@@ -213,7 +223,7 @@ class Lock(TransactionalLock):
 
         async def acquire() -> bool:
             try:
-                await self._acquire_async(caller, wait_ms, pin=True)
+                _plain.watch(await self._acquire_async(caller, wait_ms, pin=True))
             except Busy:
                 return False
             return True
@@ -250,13 +260,15 @@ class Lock(TransactionalLock):
         Release the lock through this object, as before. From now on the grant has no stamp.
 
         Raises:
-            Unsupported: The lock is not a writer, or it is re-entered.
+            Unsupported: The lock is not a writer, is re-entered, or has writes that are not committed.
             LockLost: The grant has already ended.
         """
         grant = self._found(self._any(runner()))
         connection, spec = grant.targets[0]
         if grant.depth > 1 or grant.parts or self._targets[0][1].kind != "writer":
             raise Unsupported("only a writer can be downgraded, and not while it is re-entered")
+        if _plain.has_open_writes(grant):
+            raise Unsupported("readers would miss what the open transaction has written under this lock; commit first")
         grant.targets = [(connection, spec._replace(kind="reader"))]
         grant.claims[0].downgrade()
 
@@ -320,18 +332,16 @@ class Lock(TransactionalLock):
             expire: Pass False with SQLAlchemy. The session's other objects then keep their values, as they do with FOR
                 UPDATE, and a flush raises OutdatedObject if it would write one of them whose row has changed. The
                 default expires them all, which loses a collection's filter and a version's check.
-            within: The longest wait for the lock and the guard together. With `within=10`, a call that has waited 7 s
-                for the lock waits at most 3 s at the guard. It does not limit the block. Always pass it. A wait
-                for a pool's connection, or for SQLite to begin the transaction, ends only by the timeout of that pool
-                or connection. `within` and `retries` each turn on the strict checks, which `Transaction` describes.
-            timeout: The longest wait at the guard alone, where the open transaction of an earlier holder can block it.
-                Without `timeout` and `within`, only the server limits that wait. The lock has its own timeout.
+            within, timeout: The longest time for all waits of the call together: for the lock, at the guard, and over
+                retries. With `within=10`, a call that has waited 7 s for the lock waits at most 3 s at the guard. The
+                block's own time does not count. The default is the lock's own timeout. Without any limit, the call
+                waits for the lock for ever, and at the guard for 10 s. A wait for a pool's connection, or for SQLite to
+                begin the transaction, ends only by the timeout of that pool or connection.
             retries: How often a decorated function is called again after Stale or SerializationFailure. Each try
-                acquires the lock again, and has the whole of `within`. A with statement cannot repeat its block, so it
-                takes only 0. With any number, a conflict in the work or in the commit raises SerializationFailure, and
-                not the driver's exception, which becomes its `__cause__`. That also holds if your code has wrapped the
-                driver's exception, as with `raise ... from`. A database that is set to read-only then raises
-                TransactionError. Each new try follows a random pause of at most half a second.
+                acquires the lock again. A with statement cannot repeat its block, so it takes only 0. With any number,
+                a conflict in the work or in the commit raises SerializationFailure, and not the driver's exception,
+                which becomes its `__cause__`. That also holds if your code has wrapped the driver's exception, as with
+                `raise ... from`. Each new try follows a random pause of at most half a second.
 
         Raises:
             Busy: The lock or the guard was not free in time.
@@ -341,7 +351,7 @@ class Lock(TransactionalLock):
                 transaction.
             Unsupported: The grant has no stamp.
         """
-        return Transaction(self, db, refresh, waits_of(timeout, within), retries, expire)
+        return Transaction(self, db, refresh, limit_of(timeout, within), retries, expire)
 
     def join(
         self,
@@ -371,9 +381,8 @@ class Lock(TransactionalLock):
             db: A connection of Django inside `atomic()`, or a Session or Connection of SQLAlchemy.
             refresh: Objects that were loaded earlier, and are to be loaded again after the guard.
             expire: Pass False with SQLAlchemy, as for `transaction()`.
-            within: The longest wait for the lock and the guard together.
-            timeout: The longest wait for the lock, and again for the guard. If you give neither `timeout` nor `within`,
-                the guard waits for 10 s, and the lock waits for its own timeout, or for 10 s if it has none.
+            within, timeout: The longest wait for the lock and the guard together. The default is the lock's own
+                timeout. Without any limit, each of the two waits lasts at most 10 s.
 
         Raises:
             Busy: The lock or the guard was not free in time. The transaction can go on without the guarded work.
@@ -404,8 +413,8 @@ class Lock(TransactionalLock):
 
     def __call__(self, function: Function) -> Function:
         """Decorate `function`, which may be a coroutine function, so that each call holds the lock. See `PerCall`."""
-        warn_of_template(function, self.name)
-        return decorate(function, lambda arguments: self, None)
+        refuse_template(function, self.name)
+        return decorate(function, lambda arguments: self)
 
     def _run(self, work: Callable[[], object]) -> object:
         with self:
@@ -418,7 +427,7 @@ class Lock(TransactionalLock):
     # As a form of transaction
 
     def _check(self, function: Any) -> None:
-        warn_of_template(function, self.name)
+        refuse_template(function, self.name)
 
     def _only(self, targets: Sequence[Address]) -> Lock:
         """Return a lock that has only these of this lock's targets."""

@@ -9,12 +9,11 @@ from __future__ import annotations
 
 import sys
 import threading
-import warnings
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any
 from weakref import WeakValueDictionary
 
-from . import _claims, _deadlock, _loss, _nested, _pins
+from . import _claims, _deadlock, _loss, _nested, _pins, _plain
 from ._caller import Block, Blocks, Caller, current_job, runner
 from ._connection import Connection
 from ._errors import Busy, Deadlock, Error, InvalidArgument, LockLost, NotHeld, Unsupported
@@ -105,6 +104,7 @@ class LockBase(Stamped):
     def __enter__(self, journal: Journal) -> Self:
         caller = Caller().register()
         grant = self._acquire(caller, journal, self._wait_ms, pin=False)
+        _plain.watch(grant)
         return self._bind(grant) if caller.pooled and caller.generator else self
 
     @guarded(_finish_exit)
@@ -112,7 +112,7 @@ class LockBase(Stamped):
         self._exit(self._close_block(self._blocks.take(sys._getframe(), journal), journal), error)
 
     async def __aenter__(self) -> Self:
-        await self._acquire_async(Caller().register(), self._wait_ms, pin=False)
+        _plain.watch(await self._acquire_async(Caller().register(), self._wait_ms, pin=False))
         return self
 
     async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
@@ -355,6 +355,7 @@ class LockBase(Stamped):
             self._watch(grant, self._event_for(grant), None if self._on_lost is None else schedule(self._call_on_lost))
 
     def _remove(self, grant: Grant) -> bool:
+        _plain.note_release(grant)
         _pins.pinned.pop(grant, None)
         for watch in grant.watches[::-1]:
             watch.stop()
@@ -406,7 +407,7 @@ def _check_reentry(grant: Grant, inner: Spec) -> None:
         raise Unsupported(f"a pool's thread holds {name!r} for a caller that it cannot identify; drop reentrant=True")
     for option in "lease", "max_hold", "min_hold":
         if getattr(inner, f"{option}_ms") not in (0, getattr(outer, f"{option}_ms")):
-            warnings.warn(f"a re-entry keeps the {option} of the outermost acquire; give both the same", stacklevel=5)
+            raise InvalidArgument(f"a re-entry cannot change the {option} of the outermost acquire; give both the same")
 
 
 def _raise_or_log(failure: Error, error_of_block: BaseException | None, meter: Meter) -> None:

@@ -19,7 +19,7 @@ from ._guards.adapters import is_async
 from ._guards.support.blocking import complete
 from ._guards.transactions.lock_in import Locking
 from ._guards.transactions.steps import Flow
-from ._guards.transactions.waits import DEFAULT_WAIT_MS, waits_of
+from ._guards.transactions.waits import limit_of
 from ._metrics.process import this_process
 from ._options import Name, Seconds, encode_name
 
@@ -63,7 +63,8 @@ def lock_in(
         expire: Pass False with SQLAlchemy, as for `Lock.transaction()`. The default refuses unflushed changes from
             before the transaction's first lock, and expires all objects of the session. With False, unflushed changes
             are kept, so you can change one object and then lock the next, or lock inside a `before_flush` hook.
-        within: The longest wait for all names together. The default is 10 s. MySQL rounds it up to whole seconds.
+        within: The longest wait for all names together. Without a finite one, it is 10 s. MySQL rounds it up to whole
+            seconds.
         connect: A function that opens a new connection of a bare driver to the same server, for take-over on MySQL.
             That looks for a silent holder at the end of `within`. If it ends one, the call waits once more. Holdfast
             calls the function in another thread, waits at most 1.5 s for the look, and closes the connection.
@@ -121,8 +122,7 @@ def _prepare(
         raise InvalidArgument("lock_in() needs at least one name, after the connection")
     if connect is not None and not callable(connect):
         raise TypeError(f"connect= takes a function that opens a connection, not {type(connect).__name__}")
-    waits = waits_of(None, DEFAULT_WAIT_MS / 1000 if within is None else within)
-    flow = Flow(Caller(), this_process().without_store, db, refresh, expire, waits, awaited)
+    flow = Flow(Caller(), this_process().without_store, db, refresh, expire, limit_of(None, within), awaited)
     return Locking(flow, [_checked(name) for name in names], connect)
 
 

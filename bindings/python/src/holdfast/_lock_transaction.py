@@ -91,10 +91,10 @@ class TransactionalLock(LockBase):
 
 
 class _Entry:
-    """The with statement of a transaction's lock. It waits at most for the rest of `within`."""
+    """The with statement of a transaction's lock. It waits at most for the rest of the call's limit."""
 
     def __init__(self, lock: LockBase, flow: Flow) -> None:
-        self._lock, self._caller, self._wait_ms = lock, flow.caller, flow.limit(lock._wait_ms)
+        self._lock, self._caller, self._wait_ms = lock, flow.caller, flow.limit_by(lock._wait_ms)
         self._keep_alive = flow.keeping_alive()
 
     def _undo(self, journal: Journal) -> None:

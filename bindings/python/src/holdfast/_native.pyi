@@ -11,10 +11,6 @@ def read_store_file() -> str:
 def steady_ns() -> int:
     """Return the time of a monotonic clock that freezegun does not stop."""
 
-def new_subclass(base: type, /) -> type: ...
-def set_class(target: object, kind: type, /) -> bool:
-    """Move a native object to a subclass or back. Return False if their layouts differ."""
-
 def keep_last_figures(meter: object, reference: object, /) -> object:
     """Put the figures of `meter.client` into `meter.last_figures`, and drop that client."""
 

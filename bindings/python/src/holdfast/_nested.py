@@ -2,7 +2,7 @@
 """Acquires a grant's claims, of which a reader may be inside another reader of the same name.
 
 Such a reader cannot queue behind a writer, because that writer waits for the outer one. So if the store refuses it, it
-shares the outer claim.
+shares the outer claim. Any other lock shares a claim that the caller's transaction has kept.
 """
 
 from __future__ import annotations
@@ -11,13 +11,13 @@ import os
 from collections.abc import Iterator
 from contextlib import suppress
 
-from . import _claims, _deadlock, _share, _system
+from . import _claims, _deadlock, _plain, _share, _system
 from ._caller import runner
 from ._connection import Connection
 from ._errors import Busy, Deadlock, Unreachable
 from ._grants import Grant
 from ._native import Claim
-from ._options import FOREVER, Deadline, Spec, decode_name
+from ._options import FOREVER, Spec, decode_name
 
 _OUTER_RUN_MS = 3000  # a job that has only started this process ends meanwhile
 
@@ -27,32 +27,34 @@ def acquire(grant: Grant, wait_ms: int) -> None:
     if not _may_nest(grant, wait_ms):
         _claims.acquire(grant.claims, wait_ms)
         return
-    deadline = Deadline(wait_ms)
-    for index, first_wait_ms in _nested_readers(grant, wait_ms):
-        try:
-            _claims.acquire([grant.claims[index]], first_wait_ms)
-        except (Busy, Unreachable) as refusal:
-            _go_on_after(refusal, grant, index, wait_ms)
-    if rest := _missing(grant):
-        _claims.acquire(rest, deadline.left_ms())
+    _plain.take_kept(grant)
+    with _plain.limiting(grant.targets, wait_ms) as deadline:
+        for index, first_wait_ms in _nested_readers(grant, wait_ms):
+            try:
+                _claims.acquire([grant.claims[index]], first_wait_ms)
+            except (Busy, Unreachable) as refusal:
+                _go_on_after(refusal, grant, index, wait_ms)
+        if rest := _missing(grant):
+            _claims.acquire(rest, deadline.left_ms())
 
 
 async def acquire_async(grant: Grant, wait_ms: int) -> None:
     if not _may_nest(grant, wait_ms):
         await _claims.acquire_async(grant.claims, wait_ms)
         return
-    deadline = Deadline(wait_ms)
-    for index, first_wait_ms in _nested_readers(grant, wait_ms):
-        try:
-            await _claims.acquire_async([grant.claims[index]], first_wait_ms)
-        except (Busy, Unreachable) as refusal:
-            _go_on_after(refusal, grant, index, wait_ms)
-    if rest := _missing(grant):
-        await _claims.acquire_async(rest, deadline.left_ms())
+    _plain.take_kept(grant)
+    with _plain.limiting(grant.targets, wait_ms) as deadline:
+        for index, first_wait_ms in _nested_readers(grant, wait_ms):
+            try:
+                await _claims.acquire_async([grant.claims[index]], first_wait_ms)
+            except (Busy, Unreachable) as refusal:
+                _go_on_after(refusal, grant, index, wait_ms)
+        if rest := _missing(grant):
+            await _claims.acquire_async(rest, deadline.left_ms())
 
 
 def _may_nest(grant: Grant, wait_ms: int) -> bool:
-    return wait_ms != 0 and (len(grant.targets) > 1 or grant.targets[0][1].kind == "reader")
+    return _plain.any_kept() or (wait_ms != 0 and (len(grant.targets) > 1 or grant.targets[0][1].kind == "reader"))
 
 
 def _missing(grant: Grant) -> list[Claim]:
@@ -62,7 +64,7 @@ def _missing(grant: Grant) -> list[Claim]:
 def _nested_readers(grant: Grant, wait_ms: int) -> Iterator[tuple[int, int]]:
     """Yield the index of each nested reader of the grant, and how long it first waits for a claim of its own."""
     for index, (connection, spec) in enumerate(grant.targets):
-        if spec.kind != "reader":
+        if spec.kind != "reader" or wait_ms == 0:
             continue
         if _outer_readers(connection, spec, wait_ms):
             yield index, 0

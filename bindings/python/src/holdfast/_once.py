@@ -12,14 +12,14 @@ from typing import TYPE_CHECKING, Any, overload
 
 from ._caller import Block, Blocks, Caller
 from ._claims import raise_unless_committed
-from ._decorator import Check, Function, decorate, refuse_template
+from ._decorator import Function, decorate, refuse_template
 from ._errors import Error, GaveUp, Mismatch, NotHeld, Unsupported
 from ._guarded import guarded
 from ._guards.support.blocking import complete
 from ._guards.transactions.open_close import find_row
 from ._guards.transactions.scopes import OnceInStore
 from ._guards.transactions.steps import Flow
-from ._guards.transactions.waits import waits_of
+from ._guards.transactions.waits import limit_of
 from ._job import Job
 from ._lock import Lock, check_lock
 from ._metrics.meter import Meter
@@ -81,8 +81,8 @@ class Once:
         """Return a `Transaction` that commits the work together with its mark, and then marks the store too.
 
         It writes the same row as `once_in()`. Choose it if you need `tries`, if `holdfast show` should know the job, or
-        if a duplicate should wait without occupying a connection. It cannot run inside an open transaction. It asks the
-        store first, so after a restore of the database it can skip work that the restore has undone.
+        if a duplicate should wait without occupying a connection. It cannot run inside an open transaction. If the
+        store has the work as done and the database has no mark, as after a restore, it raises Mismatch.
 
         The with statement gives a `Job`. If `job.done` is true, whatever the block writes is rolled back. To repeat a
         job, delete its row from the table holdfast_done, and call `Store.break_lock()`.
@@ -97,7 +97,7 @@ class Once:
         check_lock(lock)
         if self._force:
             raise Unsupported("force=True cannot undo the mark that a transaction has committed; use another name")
-        return Transaction(_Form(self, lock), db, refresh, waits_of(timeout, within), retries, expire)
+        return Transaction(_Form(self, lock), db, refresh, limit_of(timeout, within), retries, expire)
 
     @guarded(_undo_entry)
     def __enter__(self, journal: list[Block[Job]]) -> Job:
@@ -142,10 +142,11 @@ class Once:
 
         Each call returns the result of the first success. A result of None becomes b"".
         """
-        return decorate(function, lambda arguments: self, self._check(function))
+        self._check(function)
+        return decorate(function, lambda arguments: self)
 
-    def _check(self, function: Callable[..., Any]) -> Check | None:
-        return refuse_template(function, self._template.name, self._template._targets[0][1].request)
+    def _check(self, function: Callable[..., Any]) -> None:
+        refuse_template(function, self._template.name, self._template._targets[0][1].request)
 
     def _run(self, work: Callable[[], object]) -> object:
         with self as job:
@@ -170,8 +171,8 @@ class _Form:
     def __init__(self, once: Once, lock: Lock | None) -> None:
         self._once, self._lock = once, lock
 
-    def _check(self, function: Any) -> Check | None:
-        return self._once._check(function)
+    def _check(self, function: Any) -> None:
+        self._once._check(function)
 
     def _meter(self) -> Meter:
         return (self._lock or self._once._template)._meter()
@@ -195,12 +196,12 @@ def _scope(job: Job, flow: Flow, stamps: Sequence[str]) -> OnceInStore[Job]:
     for grant in job._lock._grants.snapshot():
         grant.logs_loss = False
         flow.grants.append(grant)
-    return OnceInStore(flow, job, job._mark(), [*stamps, *job._stamps()])
+    return OnceInStore(flow, job, job._mark(), [*stamps, *job._stamps()], job._least_keep_ms())
 
 
 @contextmanager
 def _attempt(job: Job, flow: Flow, _lock: object, stamps: Sequence[str]) -> Iterator[Job]:
-    job._lock._wait_ms = flow.limit(job._lock._wait_ms)
+    job._lock._wait_ms = flow.limit_by(job._lock._wait_ms)
     committed = False
     try:
         try:
@@ -227,7 +228,7 @@ def _attempt(job: Job, flow: Flow, _lock: object, stamps: Sequence[str]) -> Iter
 async def _attempt_async(job: Job, flow: Flow, stamps: Sequence[str]) -> AsyncIterator[None]:
     from ._guards.support.shield import Shielded
 
-    job._lock._wait_ms = flow.limit(job._lock._wait_ms)
+    job._lock._wait_ms = flow.limit_by(job._lock._wait_ms)
     committed = False
     try:
         try:

@@ -7,17 +7,17 @@ from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, asynccontextmanager, closing
 from datetime import tzinfo
 from functools import partial
-from typing import TYPE_CHECKING, Any, TypedDict, overload
+from typing import TYPE_CHECKING, Any, Literal, TypedDict, overload
 
 from . import _result
-from ._decorator import Check, PerCall, deferred, is_function, refuse_template
+from ._decorator import PerCall, deferred, is_function, refuse_template
 from ._errors import InvalidArgument
 from ._guards.sql.mark import Mark, Period
 from ._guards.support.blocking import complete
 from ._guards.transactions.cron_edits import covering_labels
 from ._guards.transactions.scopes import COMMIT_ADVICE, OnceInDatabase
 from ._guards.transactions.steps import Flow
-from ._guards.transactions.waits import DEFAULT_WAIT_MS, waits_of
+from ._guards.transactions.waits import limit_of
 from ._lock import Lock, check_lock
 from ._metrics.meter import Meter
 from ._metrics.process import this_process
@@ -40,6 +40,8 @@ from ._transaction import Refresh, Transaction
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
+
+_KEY_MAX = 2048
 
 
 class DatabaseJob(_result.Outcome):
@@ -92,10 +94,12 @@ class _Form:
     ) -> None:
         check_lock(lock)
         self._name, self._request = encode_key(key), encode_request(request)
+        if not 1 <= len(self._name) <= _KEY_MAX:
+            raise InvalidArgument(f"a key needs 1 to {_KEY_MAX} bytes, but {key!r:.60} has {len(self._name)}")
         self._keep_ms, self._calendar, self._commit, self._lock = keep_ms, calendar, commit, lock
 
-    def _check(self, function: Any) -> Check | None:
-        return refuse_template(function, decode_name(self._name), self._request)
+    def _check(self, function: Any) -> None:
+        refuse_template(function, decode_name(self._name), self._request)
 
     def _meter(self) -> Meter:
         return self._lock._meter() if self._lock else this_process().without_store
@@ -122,6 +126,7 @@ class _Form:
         scope = partial(self._scope, self._period())
         if self._lock is None:
             return scope(flow, None, [])
+        complete(flow.end_reading())
         complete(flow.require_idle(may_ask=False, advice=COMMIT_ADVICE))
         return self._lock._around_transaction(flow, scope, [])
 
@@ -135,6 +140,7 @@ class _Form:
     async def _locked_async(self, flow: Flow, lock: Lock, scope: Callable[..., Any]) -> AsyncIterator[DatabaseJob]:
         from ._guards.support.shield import Shielded
 
+        await flow.end_reading()
         await flow.require_idle(may_ask=False, advice=COMMIT_ADVICE)
         async with lock._around_transaction_async(flow) as (held, stamps), Shielded(scope(flow, held, stamps)) as job:
             yield job
@@ -156,7 +162,7 @@ class _Options(TypedDict, total=False):
     expire: bool
     timeout: Seconds | None
     within: Seconds | None
-    commit: bool
+    commit: Literal[True]
     retries: int | None
 
 
@@ -187,60 +193,58 @@ def once_in(
     expire: bool = True,
     timeout: Seconds | None = None,
     within: Seconds | None = None,
-    commit: bool = False,
+    commit: Literal[True] | None = None,
     lock: Lock | Callable[..., Lock] | None = None,
     retries: int | None = None,
 ) -> Transaction[DatabaseJob] | PerCall:
     """Return a `Transaction`: a context manager and decorator for work in a database that commits only once.
 
-        with holdfast.once_in(session, "order:1001", commit=True, expire=False, within=10) as job:
+        with holdfast.once_in(session, "order:1001", expire=False, within=10) as job:
             if not job.done:
                 job.result = charge(session)
 
     The key's mark is a row in the table holdfast_done, which commits together with the work. So the call needs the
     schema of `install_guards()`, but no store. An effect outside that database still needs an idempotency key.
 
-    Pass `commit=True` or a lock, so that a success is always a commit. Without them, the call joins a transaction that
-    is open, and you must commit that. With a Session and with most drivers, even the read of a login opens one.
-    So use that plain form only inside a transaction. In either form, pass `within`.
+    The block commits. In a transaction that you have opened, it runs under a savepoint and commits with that
+    transaction, and Busy leaves the earlier writes intact. Such a transaction is one of `atomic()`, `session.begin()`,
+    psycopg's `transaction()`, psycopg2's `with db`, or BEGIN on a connection with autocommit on.
 
-    In an open transaction, the block runs under a savepoint, and Busy leaves the transaction's earlier writes intact.
-    If a statement has begun that transaction implicitly, and it ends without a commit, Holdfast logs that the work is
-    lost. The message is a warning, unless Holdfast can see that an exception has caused the rollback.
+    A transaction that a mere statement has begun may never be committed. If it has only read, as for a login, the block
+    still commits. If it may have written or locked, the call raises TransactionError, and with psycopg2 also rolls it
+    back. Holdfast can tell the two apart with SQLAlchemy and, unless the call has `commit`, `lock` or `retries`, with
+    psycopg. It does not see statements on the driver's connection behind SQLAlchemy, and commits those.
 
     The with statement gives a `DatabaseJob`. The block always runs, so it must check `job.done`. If that is true,
     whatever the block writes is rolled back. A decorated function is not called if the work is done; see `PerCall`.
 
     Args:
-        db, refresh, expire: These are the arguments of `Lock.transaction()`, except that a transaction may be open.
-        key: Text or bytes that identify the work. They must be the same for each try of the work.
+        db, refresh, expire, within, timeout: These are the arguments of `Lock.transaction()`.
+        key: Text or bytes, at most 2,048, that identify the work. They must be the same for each try of the work.
         request, every, zone, offset, period: These are the arguments of `once()`.
-        keep: How long the key stays done. The default is a day, and with `every` the mark lasts for at least one period
-            and a day. It must cover the latest repeat that you expect. `math.inf` keeps the mark for ever.
-        commit: If true, the work must commit by itself, so an open transaction raises TransactionError.
+        keep: How long the key stays done. The default is for ever, and with `every` one period and a day.
+        commit: If true, the work must commit by itself, so a transaction that you have opened is refused too.
         lock: A lock that is acquired first, guarded in the transaction, and released after the commit. Give one if jobs
             with other keys change the same rows. It implies `commit=True`.
-        within: The longest wait for the lock and for another caller's transaction together.
-        timeout: The longest wait for another caller's transaction alone. The default is 10 s, unless you give `within`.
-            The lock has its own timeout.
         retries: How often a decorated function is called again, as for `Lock.transaction()`. It implies `commit=True`.
 
     Raises:
         Busy: The lock was not free in time, or another caller's transaction with this key has not ended in time.
         Mismatch: The key was done for another request.
         InvalidArgument: The result cannot be stored. The work is rolled back.
-        SerializationFailure: The transaction conflicts with another one, and can be repeated. If you give neither
-            `within` nor `retries`, a deadlock in the server raises the driver's exception instead.
+        SerializationFailure: The transaction conflicts with another one, and can be repeated.
         Stale, TransactionError: These have the same causes as in `Lock.transaction()`.
     """
-    keep_ms, waits = min(duration_ms("keep", keep), DATABASE_KEEP_MAX_MS), waits_of(timeout, within, DEFAULT_WAIT_MS)
+    keep_ms, limit_ms = min(duration_ms("keep", keep), DATABASE_KEEP_MAX_MS), limit_of(timeout, within)
     calendar = (
         None if (every, zone, offset, period) == (None, None, 0, None) else _calendar(every, zone, offset, period)
     )
-    commit = commit or lock is not None or retries is not None
+    if commit not in (None, True):
+        raise InvalidArgument("commit=False was removed; to join a transaction, open it with begin() or atomic()")
+    alone = bool(commit) or lock is not None or retries is not None
 
     def make(db: Any, refresh: Refresh, lock: Any, key: Name, request: Request | None) -> Transaction[DatabaseJob]:
-        return Transaction(_Form(key, request, keep_ms, calendar, commit, lock), db, refresh, waits, retries, expire)
+        return Transaction(_Form(key, request, keep_ms, calendar, alone, lock), db, refresh, limit_ms, retries, expire)
 
     if callable(key) or callable(request) or is_function(lock):
         return PerCall(make, deferred(db), deferred(refresh), deferred(lock), key, request)

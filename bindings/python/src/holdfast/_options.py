@@ -82,7 +82,9 @@ def encode_key(key: Name) -> bytes:
         encoded = encode_name(key)
         if isinstance(key, bytes) or decode_name(encoded) == key:
             return encoded
-    raise InvalidArgument(f"the key {key!r} has a lone surrogate, which UTF-8 cannot hold; pass bytes or valid text")
+    raise InvalidArgument(
+        f"the key {key!r:.60} has a lone surrogate, which UTF-8 cannot hold; pass bytes or valid text"
+    )
 
 
 def decode_name(name: bytes) -> str:

@@ -20,7 +20,7 @@ def check_retries(retries: int | None) -> None:
         raise InvalidArgument(f"retries must be 0 or more, not {retries}")
 
 
-def pause_after(failures: int) -> float:
-    """Return a random, growing pause in seconds. The application's random generator is left alone."""
+def pause_after(failures: int) -> int:
+    """Return a random, growing pause in milliseconds. The application's random generator is left alone."""
     longest_ms = min(_FIRST_PAUSE_MS << failures, _PAUSE_MAX_MS)
-    return longest_ms / 1000 * os.urandom(1)[0] / 255
+    return longest_ms * os.urandom(1)[0] // 255

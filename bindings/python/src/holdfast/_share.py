@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Lets several grants use one claim of a reader. The last of them releases it."""
+"""Lets several grants use one claim, as nested readers do. The last of them releases it."""
 
 from __future__ import annotations
 
@@ -39,12 +39,16 @@ class _Share:
         return id(self) in self.users.ids and self.users.claim.held
 
     def detach(self, lease_ms: int) -> NoReturn:
-        raise Unsupported("a reader that runs under an outer reader's grant cannot be detached")
+        raise Unsupported("a lock that shares the grant of an outer reader or of a transaction cannot be detached")
 
 
 def share(claim: Claim) -> Claim:
     """Calls for one claim must not overlap."""
     return cast(Claim, _Share(_users_of(claim) or _users_by_id.setdefault(id(claim), _Users(claim))))
+
+
+def origin(claim: Claim) -> Claim:
+    return claim.users.claim if isinstance(claim, _Share) else claim
 
 
 def leave(claim: Claim) -> Claim | None:

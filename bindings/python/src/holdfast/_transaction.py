@@ -11,13 +11,12 @@ from typing import Any, Generic, NamedTuple, Protocol, TypeVar, Union, cast
 
 from . import _aio, _green
 from ._caller import Block, Blocks, Caller
-from ._decorator import Arguments, Check, Function, decorate, if_function
+from ._decorator import Arguments, Function, decorate, if_function
 from ._errors import InvalidArgument, NotHeld, SerializationFailure, Stale
 from ._guarded import guarded
 from ._guards.support.blocking import complete
 from ._guards.transactions.outcomes import count_end, count_retry
 from ._guards.transactions.steps import Discard, Flow
-from ._guards.transactions.waits import Waits
 from ._metrics.meter import Meter
 from ._result import Outcome
 from ._retries import check_retries, pause_after
@@ -35,8 +34,8 @@ class Form(Protocol[T_co]):
     def _meter(self) -> Meter: ...
     def _begin(self, flow: Flow) -> AbstractContextManager[T_co]: ...
     def _begin_async(self, flow: Flow) -> AbstractAsyncContextManager[T_co]: ...
-    def _check(self, function: Any) -> Check | None:
-        """Take a decorated function, and return the check of each call's arguments."""
+    def _check(self, function: Any) -> None:
+        """Raise if the name does not suit this decorated function."""
 
 
 class _Use(NamedTuple):
@@ -88,22 +87,17 @@ class Transaction(Generic[T]):
     - The session's `before_commit` hooks and its last flush are a part of the block, so they may write to protected
       tables. A listener for the connection's event `commit` runs too late for a protected table of MySQL, and costs two
       more round trips.
-
-    A call with `within` or `retries` has two strict checks, which `lock_in()` always has. They raise TransactionError
-    for an object in `refresh` whose database is not recognised as a copy, and for a `join()` that has no `atomic()` of
-    its own in Django's TestCase. A call with neither option raises only in a clear case, and otherwise warns. Either
-    option also turns a deadlock at Holdfast's guard or mark into SerializationFailure.
     """
 
     def __init__(
-        self, form: Form[T], db: Any, refresh: Any, waits: Waits, retries: int | None, expire: bool = True
+        self, form: Form[T], db: Any, refresh: Any, limit_ms: int, retries: int | None, expire: bool = True
     ) -> None:
         check_retries(retries)
         self._form = form
         self._db = db
         self._refresh = tuple(refresh) if hasattr(refresh, "__next__") else refresh  # each use needs the objects
         self._expire = expire
-        self._waits = waits
+        self._limit_ms = limit_ms
         self._retries = retries
         self._stores_result = form._stores_result
         self._blocks: Blocks[_Use] = Blocks()
@@ -163,13 +157,15 @@ class Transaction(Generic[T]):
         db, refresh = if_function(function, self._db), if_function(function, self._refresh)
 
         def of_call(arguments: Arguments) -> Transaction[T]:
-            return Transaction(self._form, db(arguments), refresh(arguments), self._waits, self._retries, self._expire)
+            options = self._limit_ms, self._retries, self._expire
+            return Transaction(self._form, db(arguments), refresh(arguments), *options)
 
-        return decorate(function, of_call, self._form._check(function))
+        self._form._check(function)
+        return decorate(function, of_call)
 
     def _flow(self, caller: Caller, awaited: bool, last_try: Flow | None = None) -> Flow:
-        retrying = self._retries is not None
-        flow = Flow(caller, self._form._meter(), self._db, self._refresh, self._expire, self._waits, awaited, retrying)
+        retrying, limit_ms = self._retries is not None, last_try.unused_ms() if last_try else self._limit_ms
+        flow = Flow(caller, self._form._meter(), self._db, self._refresh, self._expire, limit_ms, awaited, retrying)
         if not self._expire:
             flow.snapshot = last_try.snapshot if last_try else flow.database.take_snapshot()
         return flow
@@ -206,7 +202,7 @@ class Transaction(Generic[T]):
             else:
                 count_end(flow, None)
                 return result
-            _green.sleep(pause_after(failures))
+            _green.sleep(flow.spend(pause_after(failures)))
 
     async def _run_async(self, work: Callable[[], Awaitable[object]]) -> object:
         _aio.require_loop()
@@ -225,4 +221,4 @@ class Transaction(Generic[T]):
             else:
                 count_end(flow, None)
                 return result
-            await _aio.sleep(pause_after(failures))
+            await _aio.sleep(flow.spend(pause_after(failures)))

@@ -51,13 +51,12 @@ def protect(
     columns: Sequence[str] | None = None,
     mode: str = "refuse",
     schema: str | None = None,
-    bound: bool = False,
 ) -> None:
     """Give `table` this rule, in place of its earlier one. Call this in a revision, after `install_guards()`.
 
     `lock` is an SQL expression such as "CONCAT('account:', ROW.id)". `operations` and `columns` choose the writes that
     need it, and `mode` is "refuse", "warn" or "off"; see docs/guide/protect.md. `schema` is the table's schema on
-    PostgreSQL, where a `bound` rule accepts only the guards of the schema that the revision uses. On SQLite, the call
+    PostgreSQL, where the rule accepts only the guards of the schema that the revision uses. On SQLite, the call
     only logs a warning.
     """
     from alembic import op
@@ -66,7 +65,7 @@ def protect(
         raise ValueError("on MySQL, the table must be in the connection's database; leave out schema")
     quote = op.get_context().dialect.identifier_preparer.quote_identifier
     quoted = ".".join(quote(part) for part in (schema, table) if part is not None)
-    _run(rules.Rule(lock, operations, columns, mode, bound).statements(_dialect(), table, quoted))
+    _run(rules.Rule(lock, operations, columns, mode).statements(_dialect(), table, quoted))
 
 
 def _dialect() -> str:

@@ -46,7 +46,7 @@ CACHEOPS_REDIS = {redis_url.partition("?")[0]!r}
 CACHEOPS_PREFIX = lambda _: {uuid.uuid4().hex!r}
 CACHEOPS = {{"bank.*": {{"ops": "all", "timeout": 900}}}}
 """
-    play(bank, settings, "cache", "cacheops_without_atomic")
+    play(bank, settings, "cache", "cacheops_without_atomic", "cacheops_under_a_wrapper")
 
 
 @only(*DATABASES)

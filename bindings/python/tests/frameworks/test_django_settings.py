@@ -43,7 +43,7 @@ def project(bank):
 def manage(project, *words, settings="", status=0):
     """Return what the command has written to its standard error."""
     base = Path(__file__).with_name("apps").joinpath("bank/settings.py").read_text()
-    recipe = example_with("HOLDFAST_TAKE_OVER", "frameworks.md")
+    recipe = example_with("HOLDFAST_DEFAULT_STORE", "frameworks.md")
     Path("settings.py").write_text("\n".join([base, SETTINGS, recipe, settings]))
     command = [sys.executable, "-B", "-m", "django", *words, "--settings=settings"]
     env = environment(DATABASE_URL=project.url, HOLDFAST_STORE="memory:")
@@ -55,6 +55,7 @@ def manage(project, *words, settings="", status=0):
 @only("psycopg-plain", "mysqldb-plain")
 def test_a_deployment(project):
     assert "lacks the rules" not in manage(project, "migrate")
+    manage(project, "migrate", settings="HOLDFAST_TAKE_OVER = 30")
     assert silence(project) == 30
     with pytest.raises(Exception, match="needs the lock 'type:1'"):
         project.outside(UPDATE)

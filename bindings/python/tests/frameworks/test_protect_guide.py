@@ -75,15 +75,6 @@ def test_an_alembic_revision(bank, local):
         assert new.balance == 2
 
 
-@pytest.mark.parametrize("options, routine", [({}, "holdfast_protect("), ({"bound": True}, "holdfast_protect_bound(")])
-def test_only_a_rule_that_asks_for_it_is_bound(options, routine):
-    script = io.StringIO()
-    context = MigrationContext.configure(dialect_name="postgresql", opts={"as_sql": True, "output_buffer": script})
-    with Operations.context(context):
-        holdfast.alembic.protect("account", **options)
-    assert routine in script.getvalue()
-
-
 def test_alembic_keeps_each_table_that_its_steps_can_create():
     script = io.StringIO()
     context = MigrationContext.configure(dialect_name="mysql", opts={"as_sql": True, "output_buffer": script})

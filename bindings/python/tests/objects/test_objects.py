@@ -238,6 +238,7 @@ def test_a_named_object_leaves_its_parent_alone(bank, db, name):
 
 @one_dialect
 def test_a_job_in_an_open_transaction_checks_the_earlier_changes(bank, db, name):
+    db.begin()
     wallet = db.get(Wallet, 1)
     wallet.balance += 5
     bank.outside(DEBIT)

@@ -10,7 +10,6 @@ import holdfast
 from library import Library
 
 STEPS = ("lock", "read", "write", "sql", "try", "outside", "second", "late", "pause", "nested", "fail")
-DEFAULT_WAIT = 10  # seconds, for the database
 
 
 class Failure(Exception):
@@ -38,7 +37,7 @@ class Call:
 
     def joined(self) -> object:
         """The application runs the transaction, and Holdfast joins it. A bare driver's lock needs transaction()."""
-        library, lock, within = self._library, self._lock(), self._seconds("wait", DEFAULT_WAIT)
+        library, lock, within = self._library, self._lock(), self._seconds("wait")
         work = self._work
         if "key" in self._options:
             work = holdfast.once_in(library.db, self._options["key"], within=within, **self._of_job())(work)
@@ -59,7 +58,7 @@ class Call:
     def _form(self) -> Callable[[Callable[[], object]], Callable[[], object]]:
         db, key, lock = self._library.db, self._options.get("key"), self._lock()
         limits: dict[str, Any] = {
-            "timeout": self._seconds("wait", DEFAULT_WAIT),
+            "within": self._seconds("wait"),
             "retries": int(self._options.get("retries", 0)),
         }
         if key is None:
@@ -77,8 +76,8 @@ class Call:
         options = {"request": self._options.get("request"), "keep": self._seconds("keep")}
         return {name: value for name, value in options.items() if value is not None}
 
-    def _seconds(self, option: str, default: float | None = None) -> float | None:
-        return int(self._options[option]) / 1000 if option in self._options else default
+    def _seconds(self, option: str) -> float | None:
+        return int(self._options[option]) / 1000 if option in self._options else None
 
     def _peek(self) -> None:
         """The request keeps the object, so a session's identity map does too."""

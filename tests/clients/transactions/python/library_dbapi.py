@@ -51,13 +51,17 @@ class Library:
             with self.db.transaction():
                 yield
             return
-        self.db.begin()
+        self.db.autocommit(True)  # or once_in() could not tell this transaction from one that a statement has begun
         try:
+            self.db.begin()
             yield
+            self.db.commit()
         except BaseException:
             self.db.rollback()
             raise
-        self.db.commit()
+        finally:
+            if self.db.open:
+                self.db.autocommit(False)
 
     def read(self, account_id: str) -> Account:
         with self.db.cursor() as cursor:

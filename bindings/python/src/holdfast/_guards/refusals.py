@@ -41,6 +41,7 @@ _CLASSES: dict[str, type[Error]] = {
     "LK008": SerializationFailure,
     "LK009": Unsupported,
     "LK011": TransactionError,
+    "LK017": TransactionError,
 }
 
 

@@ -18,7 +18,6 @@ class Rule:
     operations: Sequence[str] | None = None
     columns: Sequence[str] | None = None
     mode: str = "refuse"
-    bound: bool = False
 
     def __post_init__(self) -> None:
         for option, names in ("operations", self.operations), ("columns", self.columns):
@@ -32,8 +31,7 @@ class Rule:
         if dialect == "postgresql":
             given = {"lock": self.lock, "operations": self.operations, "columns": self.columns, "mode": self.mode}
             options = [f"{name} => {_literal(value)}" for name, value in given.items() if value is not None]
-            routine = "holdfast_protect_bound" if self.bound else "holdfast_protect"
-            return [f"SELECT {routine}({_literal(quoted_table)}, {', '.join(options)})"]
+            return [f"SELECT holdfast_protect({_literal(quoted_table)}, {', '.join(options)})"]
         if dialect == "mysql":
             operations = ",".join(self.operations) if self.operations else None
             return _native.guard_triggers(table, self.lock, operations, tuple(self.columns or ()), self.mode)

@@ -147,7 +147,8 @@ def install_guards(db: Any, *, take_over: Seconds | None = None) -> None:
     `db` is a blocking connection or session, as for `Lock.transaction()`. If it has an open transaction, the call
     raises TransactionError.
 
-    `take_over` lets the next holder end a transaction that has been silent for this long; see
+    The next holder of a store's lock always ends a transaction that has lost it, and has been silent for 5 s.
+    `take_over` sets another time, and also lets a waiter end the silent holder of a transaction lock; see
     docs/operation/take-over.md. It takes whole seconds from 1 to 86400. Without it, the database's setting stays.
     SQLite has no take-over, and raises Unsupported.
     """
@@ -162,7 +163,7 @@ async def install_guards_async(db: Any, *, take_over: Seconds | None = None) -> 
 def prune_guards(db: Any) -> None:
     """Delete the marks that have expired, and the guards' rows of names that have not been guarded for 8 days.
 
-    Call this about once a day. SQLite prunes by itself, so there the call deletes nothing.
+    The schema does this by itself, in small steps, so no program needs this call. On SQLite, it deletes nothing.
 
     `db` is a blocking connection or session, as for `Lock.transaction()`. If it has an open transaction, the call
     raises TransactionError.

@@ -26,10 +26,10 @@ SHORTEST_SILENCE_MS = 1000
 _PATIENCE_S = 1.5  # of a call, for its look through another connection. That look then goes on without it
 _LOOK_MAX_S = 10  # for the statements of such a look in a task
 _DATABASE_ERRORS = ("DatabaseError", "InterfaceError", "DBAPIError", "PostgresError", "InternalClientError")
-_ENDED = "if take-over is on, it may have ended this transaction because it was silent: see docs/operation/take-over.md"
+_ENDED = "take-over may have ended this transaction because it was silent: see docs/operation/take-over.md"
 _HINT = (
-    "if take-over is off, holdfast_take_over() lets the next holder of a lock end it; if it is on, "
-    "lock a name beside each key, or end that transaction by hand: see docs/operation/take-over.md"
+    "take-over ends a silent holder of a store's lock, and of a transaction lock only after holdfast_take_over(), but "
+    "none that has only a key: see docs/operation/take-over.md"
 )
 
 

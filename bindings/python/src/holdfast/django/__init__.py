@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: MIT
 """A Django app whose migrations install the guards' schema.
 
-Add "holdfast.django" to INSTALLED_APPS, and run `manage.py migrate`, also after each upgrade of Holdfast. Run
-`manage.py holdfast_prune` daily. Both commands take `--database`.
+Add "holdfast.django" to INSTALLED_APPS, and run `manage.py migrate`, also after each upgrade of Holdfast. The schema
+prunes itself, and `manage.py holdfast_prune` deletes all expired rows at once. Both commands take `--database`.
 
 Settings:
     HOLDFAST_DEFAULT_STORE: The arguments of `holdfast.configure()`, as a dict.

@@ -22,7 +22,7 @@ class Protect(Operation):
 
     `lock` is an SQL expression such as "CONCAT('account:', ROW.id)". `operations` and `columns` choose the writes that
     need it, and `mode` is "refuse", "warn" or "off"; see docs/guide/protect.md. On SQLite, it only logs a warning.
-    With `bound`, a rule on PostgreSQL accepts only the guards of the schema that the migration uses.
+    A rule on PostgreSQL accepts only the guards of the schema that the migration uses.
 
     Name another app's model as in "auth.User", and let the migration depend on the one that creates that model.
 
@@ -37,11 +37,10 @@ class Protect(Operation):
         operations: Sequence[str] | None = None,
         columns: Sequence[str] | None = None,
         mode: str = "refuse",
-        bound: bool = False,
     ) -> None:
         self._app_label, _, name = model_name.rpartition(".")
         self.model_name = name.lower()
-        self.rule = rules.Rule(lock, operations, columns, mode, bound)
+        self.rule = rules.Rule(lock, operations, columns, mode)
 
     def describe(self) -> str:
         return f"{'Stop protecting' if self.rule.mode == 'off' else 'Protect'} {self.model_name}"

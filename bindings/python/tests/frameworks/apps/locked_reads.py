@@ -9,6 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager, suppress
 
 import django
+import pytest
 from django.db import connection, connections, transaction
 from django.test.utils import CaptureQueriesContext
 
@@ -152,17 +153,27 @@ def own_cachalot_disabled():
 
 
 def cachalot_without_the_application():
-    assert_right(refreshing)
-    assert len(said) == 1 and "INSTALLED_APPS" in said[0], said
+    for call in CALLS:
+        with pytest.raises(holdfast.TransactionError, match="INSTALLED_APPS"):
+            call(sys.exit, [])
 
 
 def cacheops_without_atomic():
     transaction.set_autocommit(False)
     Account.objects.get(pk=1)
-    holdfast.lock_in(connection, "account:1")
-    Account.objects.get(pk=1)
+    with pytest.raises(holdfast.TransactionError, match="inside atomic"):
+        holdfast.lock_in(connection, "account:1")
     transaction.rollback()
-    assert len(said) == 1 and "inside atomic()" in said[0], said
+    transaction.set_autocommit(True)
+
+
+def cacheops_under_a_wrapper():
+    def use_cursor(execute, sql, parameters, many, context):
+        execute(sql, parameters, many, context)
+        assert context["cursor"].rowcount is not None
+
+    with connection.execute_wrapper(use_cursor):
+        assert_right(reading)
 
 
 @contextmanager

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Warns of guarded work that writes through another alias of Django, or another bind of its session.
+"""Refuses guarded work that writes through another alias of Django, or another bind of its session.
 
 Each thread of Django and each session has a list of the aliases or engines that it is guarding.
 """
@@ -7,42 +7,29 @@ Each thread of Django and each session has a list of the aliases or engines that
 from __future__ import annotations
 
 import functools
-import logging
-import re
 from collections.abc import Callable
-from typing import Any
+from typing import Any, NoReturn
 
+from ..._errors import TransactionError
 from ..drivers.lookup import class_names
+from ..sql.statements import is_write
 from ..state.joins import Joins
-from ..support.first_time import is_first_time
 from . import session_routing
 from .aliases import Aliases
 
 Stop = Callable[[], None]
 
 _GUARDED = "_holdfast_guarded"
-_WRITES = re.compile(
-    r"(?:\s|--[^\n]*\n|/\*(?:[^*]|\*(?!/))*\*/)*"
-    r"(?:INSERT|UPDATE|DELETE|REPLACE|MERGE|TRUNCATE|WITH\b.*[()]\s*(?:INSERT|UPDATE|DELETE|MERGE))\b"
-    r"(?!\s+(?:INTO\s+)?holdfast_)",  # SQLite's guards are writes
-    re.I | re.S,
-)
 
-# Both are by alias, or by the URL of an engine.
-_allowed: set[object] = set()
-_warned: dict[object, object] = {}
-
+_allowed: set[object] = set()  # aliases, and the URLs of engines
 _guarded_aliases = Aliases()
-
-log = logging.getLogger("holdfast")
 
 
 def allow_second_database(database: Any) -> None:
     """Declare that guarded work may write to this database too, although Holdfast does not guard it there.
 
     Such a write may stay after a rollback, and a retry repeats it. That suits a log, but not the data that the lock or
-    the key is for. Without this call, Holdfast logs a warning at the first such write. If the database is a bind of the
-    guarded session, a call with `commit=True` or `retries`, or `once_in()` with a lock, also raises TransactionError.
+    the key is for. Without this call, such a write raises TransactionError before it is sent.
 
     `database` is an alias of Django, or an Engine or AsyncEngine of SQLAlchemy. The declaration holds for the process.
     A session commits that bind before the bind that has the job's mark.
@@ -55,24 +42,11 @@ def allow_second_database(database: Any) -> None:
         raise TypeError(f"pass an alias of Django or an engine of SQLAlchemy, not {type(database).__name__}")
 
 
-def is_allowed(engine: Any) -> bool:
-    return engine.url in _allowed
-
-
-def _is_first_write(database: object, sql: object) -> bool:
-    if database in _allowed or database in _warned or not (isinstance(sql, str) and _WRITES.match(sql)):
-        return False
-    return is_first_time(_warned, database)
-
-
-def _warn(guarded: str, other: str, argument: str) -> None:
-    log.warning(
-        "work that is guarded in %s writes through %s. That write has no guard, may stay after a rollback, and is "
-        "repeated by a retry. Give Holdfast the connection or session of the database that has the data. If the write "
-        "is intended, as for a log, call holdfast.allow_second_database(%s)",
-        guarded,
-        other,
-        argument,
+def _refuse(guarded: str, other: str, argument: str) -> NoReturn:
+    raise TransactionError(
+        f"work that is guarded in {guarded} writes through {other}. That write would have no guard, could stay after a "
+        "rollback, and be repeated by a retry. Give Holdfast the connection or session of the database that has the "
+        f"data. If the write is intended, as for a log, call holdfast.allow_second_database({argument})"
     )
 
 
@@ -105,8 +79,8 @@ def _watch_alias(connection: Any, **_: object) -> None:
 
 def _check_alias(execute: Callable[..., object], sql: object, parameters: object, many: bool, context: Any) -> object:
     guarded, alias = _guarded_aliases.current(), context["connection"].alias
-    if guarded and alias not in guarded and _is_first_write(alias, sql):
-        _warn(f"the alias {guarded[-1]!r}", f"the alias {alias!r}", repr(alias))
+    if guarded and alias not in guarded and alias not in _allowed and is_write(sql):
+        _refuse(f"the alias {guarded[-1]!r}", f"the alias {alias!r}", repr(alias))
     return execute(sql, parameters, many, context)
 
 
@@ -148,5 +122,10 @@ def _watch_bind(session: object, _transaction: object, connection: Any) -> None:
 
 def _check_bind(connection: Any, _cursor: object, sql: str, *_: object) -> None:
     guarded, engine = getattr(connection, _GUARDED, None), connection.engine
-    if guarded and engine not in guarded and not Joins.of(connection) and _is_first_write(engine.url, sql):
-        _warn(f"the database {guarded[-1].url.database!r}", f"another bind, to {engine.url.database!r}", "engine")
+    if guarded and engine not in guarded and engine.url not in _allowed and is_write(sql) and not _has_lock(connection):
+        _refuse(f"the database {guarded[-1].url.database!r}", f"another bind, to {engine.url.database!r}", "engine")
+
+
+def _has_lock(connection: object) -> bool:
+    joins = Joins.of(connection)
+    return bool(joins and (joins.permission or any(hold.stamps for hold in joins.holds)))

@@ -12,6 +12,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
+from ..._errors import TransactionError
+from ..support.replacing import replacing
 from . import replica_reads
 
 _CACHALOT_KEY = f"{__name__}.cachalot_key"
@@ -41,19 +43,27 @@ def _make_dirty(connection: Any) -> None:
     """It caches nothing in a transaction that has written, which it tells by a word. The server needs no statement."""
     from cacheops.signals import cache_read  # type: ignore[import-untyped]
 
+    if not connection.in_atomic_block:
+        raise TransactionError(
+            "outside atomic(), django-cacheops could answer a read under a lock; lock inside atomic()"
+        )
     cache_read.connect(_check_hit)
-    with connection.execute_wrapper(lambda *_: None):
+    with _unsent(connection):
         connection.make_cursor(None).execute(_DIRTY)  # a test would count the statement of connection.cursor()
 
 
+@contextmanager
+def _unsent(connection: Any) -> Iterator[None]:
+    """The project's own wrappers would need a real cursor."""
+    return replacing(connection, {"execute_wrappers": [lambda *_: None]})
+
+
 def _check_hit(sender: Any, hit: bool, **_: object) -> None:
-    """It still answers for other aliases, and outside atomic(). A count or a function has no sender."""
-    if hit and replica_reads.locked_aliases() and (sender is None or replica_reads.is_locked(sender)):
-        replica_reads.warn_once(
-            ("cacheops", sender),
-            f"django-cacheops has answered a read{f' of {sender._meta.label}' if sender else ''} under a lock. It may "
-            "lack what the last holder has committed, so an update can be lost. Take the lock inside atomic(), and "
-            f"read through the alias {replica_reads.locked_aliases()[-1]!r}",
+    """It still answers for other aliases."""
+    if hit and sender and replica_reads.locked_aliases() and replica_reads.is_locked(sender):
+        raise TransactionError(
+            f"django-cacheops has answered a read of {sender._meta.label} under a lock, and may lack what the last "
+            f"holder has committed; read through the alias {replica_reads.locked_aliases()[-1]!r}"
         )
 
 
@@ -89,24 +99,7 @@ def _check_cachalot() -> None:
 
     is_wrapped = getattr(settings, "CACHALOT_QUERY_KEYGEN", None) == _CACHALOT_KEY
     if not is_wrapped and getattr(settings, "CACHALOT_ENABLED", True):
-        replica_reads.warn_once(
-            "cachalot",
-            "django-cachalot can answer a read under a lock with an old row, so an update can be lost. Add "
-            "'holdfast.django' to INSTALLED_APPS, which prevents that",
+        raise TransactionError(
+            "django-cachalot could answer a read under a lock with an old row; add 'holdfast.django' to "
+            "INSTALLED_APPS, which prevents that"
         )
-
-
-@contextmanager
-def refreshing() -> Iterator[None]:
-    """Surround a refresh, which must be right without holdfast.django too."""
-    if not _is_installed("cachalot"):
-        yield
-        return
-    from cachalot.api import cachalot_disabled  # type: ignore[import-untyped]
-
-    disabled = cachalot_disabled()
-    disabled.__enter__()
-    try:
-        yield
-    finally:
-        disabled.__exit__(None, None, None)  # with an exception, it would leave the cache off

@@ -3,9 +3,7 @@
 
 from __future__ import annotations
 
-import functools
-import logging
-from typing import Any
+from typing import Any, NoReturn
 
 from ..._errors import TransactionError
 from ..drivers.database import first_row
@@ -29,15 +27,11 @@ _SOURCES = {  # a replica returns a row
 }
 _SAMPLE = 20
 
-log = logging.getLogger("holdfast")
 _routed: dict[object, bool] = {}  # whether a database behind a router seems to be a copy
 
 
-def check_origin(instance: Any, guarded: Any, strict: bool) -> None:
-    """A refresh turns the object into whichever row has its key in the guarded database.
-
-    Programs that do not pass `within` may use a copy that shows no sign of being one, so a doubt only warns them.
-    """
+def check_origin(instance: Any, guarded: Any) -> None:
+    """A refresh turns the object into whichever row has its key in the guarded database."""
     if (source := instance._state.db) in (None, guarded.alias):
         return
     from django.db import connections, router
@@ -46,45 +40,28 @@ def check_origin(instance: Any, guarded: Any, strict: bool) -> None:
     home = router.db_for_write(model, instance=instance)
     if home != guarded.alias:
         if not _is_copy(connections[home], guarded):
-            _report(model.__name__, home, guarded.alias, strict or _is_unrelated(model, connections[home], guarded))
-    elif source in connections and not _is_routed_copy(model, connections[source], guarded, strict):
-        _report(model.__name__, source, guarded.alias, strict)
+            _refuse(model.__name__, home, guarded.alias)
+    elif source in connections and not _is_routed_copy(model, connections[source], guarded):
+        _refuse(model.__name__, source, guarded.alias)
 
 
-@functools.cache
-def _report(model: str, other: str, guarded: str, refuses: bool) -> None:
-    text = (
+def _refuse(model: str, other: str, guarded: str) -> NoReturn:
+    raise TransactionError(
         f"this {model} comes from the database {other!r}, but refresh= loads it from {guarded!r}, where its key may be "
         f"that of an unrelated row; pass connections[{other!r}]. If that is a copy, name its primary in its setting "
         "TEST['MIRROR']"
     )
-    if refuses:
-        raise TransactionError(text)
-    log.warning("%s", text)
 
 
-def _is_routed_copy(model: Any, other: Any, guarded: Any, strict: bool) -> bool:
+def _is_routed_copy(model: Any, other: Any, guarded: Any) -> bool:
     """A router may send a shard's writes here too. Most are replicas, which must not be needed for each refresh."""
     key = model, *((each.alias, each.settings_dict["NAME"]) for each in (other, guarded))
-    if key not in _routed or (strict and not _routed[key]):
+    if not _routed.get(key):
         try:
             _routed[key] = _is_copy(other, guarded) or _shares_rows(model, other, guarded)
         except Exception:  # it is down, or a test forbids its use
             _routed.setdefault(key, True)
     return _routed[key]
-
-
-def _is_unrelated(model: Any, other: Any, guarded: Any) -> bool:
-    """Return whether it was set up for writes of its own, and has other rows. A dump keeps the times of migrations."""
-    from django.db.migrations.recorder import MigrationRecorder
-
-    if other.settings_dict["TEST"].get("MIRROR"):
-        return True
-    own = {"django_migrations", "holdfast_guards"}.intersection(other.introspection.table_names())
-    if not own or _shares_rows(model, other, guarded):
-        return False
-    are_migrated = "django_migrations" in own and MigrationRecorder(guarded).has_table()
-    return not (are_migrated and _shares_rows(MigrationRecorder.Migration, other, guarded))
 
 
 def _shares_rows(model: Any, other: Any, guarded: Any) -> bool:

@@ -52,7 +52,7 @@ def is_locked(model: Any) -> bool:
     return False
 
 
-def warn_once(topic: object, text: str) -> None:
+def _warn_once(topic: object, text: str) -> None:
     if is_first_time(_warned, topic):
         log.warning("%s", text)
 
@@ -91,7 +91,7 @@ def _models_read(sql: str, quoted: str) -> list[Any]:
 
 
 def _warn(model: Any, other: str, locked: str) -> None:
-    warn_once(
+    _warn_once(
         (model, other),
         f"work that has a lock in the alias {locked!r} reads {model._meta.label} through the alias {other!r}. A "
         "replica may lack what the last holder has committed, so an update can be lost. Let your router's "

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from typing import Any, NoReturn
 
 from ..._errors import TransactionError
@@ -19,14 +19,44 @@ Changes = dict[Any, list[object]]  # the old and new values, by the state of the
 @contextmanager
 def covering_sessions(connection: Any) -> Iterator[None]:
     """Extend the rollback of a savepoint to the sessions that use this connection."""
-    noted = [(session._transaction, _changes(session)) for session in sessions_of(connection)]
+    with ExitStack() as stack:
+        noted = [
+            (session._transaction, _changes(session), stack.enter_context(_noting_flushes(session)))
+            for session in sessions_of(connection)
+        ]
+        try:
+            yield
+        except BaseException:
+            for transaction, before, flushed in noted:
+                if transaction.is_active:
+                    _roll_back(transaction, before, connection.engine)
+                    _forget(transaction.session, flushed, connection.engine)
+            raise
+
+
+@contextmanager
+def _noting_flushes(session: Any) -> Iterator[dict[Any, bool]]:
+    """Yield the states of the objects that the session writes meanwhile, and whether each was new."""
+    from sqlalchemy import event, inspect
+
+    def note(*_: object) -> None:
+        for state in map(inspect, (*session.new, *session.dirty)):
+            flushed.setdefault(state, state.pending)
+
+    flushed: dict[Any, bool] = {}
+    event.listen(session, "after_flush", note)
     try:
-        yield
-    except BaseException:
-        for transaction, before in noted:
-            if transaction.is_active:
-                _roll_back(transaction, before, connection.engine)
-        raise
+        yield flushed
+    finally:
+        event.remove(session, "after_flush", note)
+
+
+def _forget(session: Any, flushed: dict[Any, bool], engine: object) -> None:
+    from sqlalchemy.orm import make_transient
+
+    for state, was_new in flushed.items():
+        if state.persistent and state.object is not None and session.get_bind(state.mapper).engine is engine:
+            make_transient(state.object) if was_new else session.expire(state.object, state.mapper.column_attrs.keys())
 
 
 def sessions_of(connection: Any) -> Iterator[Any]:

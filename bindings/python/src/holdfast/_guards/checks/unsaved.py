@@ -14,7 +14,6 @@ from typing import Any
 from weakref import WeakKeyDictionary
 
 from ..._errors import TransactionError
-from ..._metrics.process import this_process
 from ..._native import steady_ns
 
 _watches: dict[int, int] = {}  # the thread of each watched transaction
@@ -29,22 +28,17 @@ def watch(key: int) -> Callable[[], Any]:
 
 
 @contextmanager
-def refreshing(instance: Any, locked_at: int, refuses: bool) -> Iterator[None]:
-    """Surround a refresh. The changes may be wanted, or be left from a failed attempt, so the program must choose.
-
-    A join only warns, because a program may use it to drop the changes of a failed attempt.
-    """
+def refreshing(instance: Any, locked_at: int) -> Iterator[None]:
+    """Surround a refresh. The changes may be wanted, or be left from a failed attempt, so the program must choose."""
     instance = getattr(getattr(instance, "save", None), "__self__", instance)  # request.user is only a lazy proxy
     changes = _changes(instance, locked_at)
     yield
-    if not (lost := [name for name, value in changes.items() if value != vars(instance).get(name)]):
-        return
-    change = f"{instance.__class__.__name__}.{lost[0]} has an unsaved change that was made under this lock"
-    advice = "call save() before you lock again, or refresh_from_db() to drop the change"
-    if refuses:
+    if lost := [name for name, value in changes.items() if value != vars(instance).get(name)]:
         vars(instance).update(changes)
-        raise TransactionError(f"{change}, and refresh= would discard it; {advice}")
-    this_process().without_store.log.warning("%s, and refresh= discards it; %s", change, advice)
+        raise TransactionError(
+            f"{instance.__class__.__name__}.{lost[0]} has an unsaved change that was made under this lock, and "
+            "refresh= would discard it; call save() before you lock again, or refresh_from_db() to drop the change"
+        )
 
 
 @functools.cache

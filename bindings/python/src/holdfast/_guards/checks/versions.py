@@ -3,10 +3,9 @@
 
 from __future__ import annotations
 
-import logging
 import sys
 from collections.abc import Iterable
-from functools import cache
+from typing import Any
 
 from ..._errors import Unsupported
 
@@ -16,15 +15,16 @@ def check_libraries(class_names: Iterable[str]) -> None:
     libraries = {name.partition(".")[0] for name in class_names}
     if "psycopg" in libraries and (version := sys.modules["psycopg"].__version__).startswith("3.0"):
         raise Unsupported(f"Holdfast's transactions need psycopg 3.1 or later, but this is {version}; upgrade psycopg")
-    if "sqlalchemy" in libraries and (version := sys.modules["sqlalchemy"].__version__).startswith("1."):
-        _warn_of_sqlalchemy(version)
 
 
-@cache
-def _warn_of_sqlalchemy(version: str) -> None:
-    """Most programs are correct with it, so it is not refused."""
-    logging.getLogger("holdfast").warning(
-        "with SQLAlchemy %s, Holdfast can overlook a transaction that is already open, so the work may read old data "
-        "and lose an update; upgrade to SQLAlchemy 2.0",
-        version,
-    )
+def check_sqlalchemy(source: Any, bind: Any) -> None:
+    """In the old style of SQLAlchemy 1.4, a statement may open a transaction that only the driver knows."""
+    if not (version := sys.modules["sqlalchemy"].__version__).startswith("1."):
+        return
+    is_old_connection = type(bind).__module__ == "sqlalchemy.engine.base" and bind is not bind.engine
+    is_old = not hasattr(source, "get_transaction") or getattr(source, "autocommit", False)
+    if is_old or (is_old_connection and not bind.in_transaction()):
+        raise Unsupported(
+            f"SQLAlchemy {version} could hide an open transaction here; upgrade it, or with 1.4 pass a Session that "
+            "is bound to an engine and has no autocommit, or create the engine with future=True"
+        )

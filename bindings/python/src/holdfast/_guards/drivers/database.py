@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import AbstractContextManager, contextmanager, nullcontext
+from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from itertools import count
 from typing import Any, NoReturn
 
@@ -13,7 +13,6 @@ from ..._errors import SerializationFailure, TransactionError
 from ..refusals import is_conflict, is_missing_savepoint
 from ..state.joins import Joins
 from ..state.permission import Line, Permission
-from ..state.uncommitted import Work
 from .driver_state import DriverState
 
 Row = Sequence[Any]
@@ -80,6 +79,7 @@ class Database(ABC):
     pool: object = None  # connections with the same pool lead to the same database
     is_async = False  # of a framework: whether its driver is
     keeps_objects = False  # whether the call has expire=False
+    has_adopted = False  # whether transaction() goes on with one that has only read
     _block_driver: DriverState  # of a framework
 
     @property
@@ -102,9 +102,25 @@ class Database(ABC):
         """Return whether transaction() would be only a savepoint in the transaction of a test."""
         return False
 
-    def expect_commit(self, job: Work) -> None:
-        """If the open transaction has begun by itself, report its end without a commit."""
+    def is_implicit(self) -> bool:
+        """Return whether a mere statement may have begun the open transaction, so that nobody may commit it."""
+        return False
+
+    def end_reading(self) -> bool:
+        """End an implicit transaction that has only read, and return whether there was one."""
+        return False
+
+    def adopt(self) -> Any:
+        """Let transaction() go on with the implicit transaction, if that has only read. Return whether it will."""
+        return False
+
+    def renew_snapshot(self) -> None:
+        """Let the next read see all commits, if the transaction has only read."""
         return
+
+    def key_prefix(self, key: str) -> str:
+        """Return what keeps this connection's marks apart from those of other tenants."""
+        return ""
 
     def note_success(self) -> None:
         """A job has reported success in the application's transaction."""
@@ -114,12 +130,12 @@ class Database(ABC):
         """The application's transaction has ended without its knowledge, so its commit must not succeed."""
         return
 
-    def prepare_close(self, must_commit_alone: bool) -> None:
-        """Send the block's last writes. With `must_commit_alone`, raise if it has used several connections."""
+    def prepare_close(self) -> None:
+        """Send the block's last writes."""
         self.end_block()
 
     def watch_escapes(self) -> Callable[[], None]:
-        """Warn of writes through the framework's other connections, until the returned function is called."""
+        """Refuse writes through the framework's other connections, until the returned function is called."""
         return lambda: None
 
     def commit_last(self, name: str) -> None:
@@ -146,7 +162,7 @@ class Database(ABC):
         """Give those values back to all but `objects`."""
         return
 
-    def refresh(self, objects: Sequence[object], expire: bool, strict: bool) -> None:
+    def refresh(self, objects: Sequence[object], expire: bool) -> None:
         """Load these objects again. With `expire`, any others are loaded again when they are used."""
         if objects:
             raise TypeError("refresh= loads objects of an ORM; pass a Session of SQLAlchemy or a connection of Django")
@@ -155,7 +171,7 @@ class Database(ABC):
         """Check each save until the returned function is called."""
         return lambda: None
 
-    def begin_join(self, strict: bool) -> None:
+    def begin_join(self) -> None:
         """Take a connection. Raise if no lock can join its transaction."""
         refuse_join()
 
@@ -197,11 +213,11 @@ class Database(ABC):
 
     def load_under_lock(self, objects: Sequence[object], digests: Sequence[str]) -> None:
         """Like refresh(), after a transaction lock. Changes that were made under the same lock must not vanish."""
-        self.refresh(objects, expire=True, strict=True)
+        self.refresh(objects, expire=True)
 
-    def load_under_join(self, objects: Sequence[object], stamps: Sequence[str], strict: bool) -> None:
-        """Like load_under_lock(), after a join. It refuses nothing that refresh() accepts."""
-        self.refresh(objects, expire=True, strict=strict)
+    def load_under_join(self, objects: Sequence[object], stamps: Sequence[str]) -> None:
+        """Like load_under_lock(), after a join."""
+        self.refresh(objects, expire=True)
 
     def execute_quietly(self, sql: str) -> Any:
         """Like execute(), but Django's assertNumQueries() does not count it."""
@@ -233,8 +249,9 @@ class Database(ABC):
             cursor.fetchall()
             send(sql, parameters)
         finally:
-            cursor.execute(f"PRAGMA busy_timeout = {own_ms}")
-            cursor.close()
+            with suppress(Exception):  # SQLAlchemy closes the connection after an interrupt
+                cursor.execute(f"PRAGMA busy_timeout = {own_ms}")
+                cursor.close()
 
     def _cursor(self) -> Any:
         """Return a blocking cursor past any framework. Its rows are tuples, whatever the application prefers."""

@@ -11,7 +11,6 @@ from ..refusals import refuse_cut, refuse_early_end
 from ..sql.statements import ENDS
 from ..state.ended_early import refuse_mysql_commit
 from ..state.permission import Permission
-from ..state.uncommitted import Ends, Work, expect_commit
 from ..support.replacing import Around
 from .postgresql_notices import Listener
 
@@ -77,14 +76,6 @@ class DriverState(ABC):
     def takes_scripts(self) -> bool:
         """Return whether one request may have several statements."""
         return False
-
-    def _implicit_ends(self) -> Ends | None:
-        """Return None if the transaction is explicit."""
-        return None
-
-    def expect_commit(self, job: Work) -> None:
-        if ends := self._implicit_ends():
-            expect_commit(self.connection, ends, job)
 
     def watching(self) -> Around:
         """Raise if the transaction does not last to the end of the block. What follows its end would be unguarded."""

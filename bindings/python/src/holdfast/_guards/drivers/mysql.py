@@ -16,7 +16,6 @@ from ..sql.mysql_tags import CLEAR, is_clean_up
 from ..sql.statements import MYSQL_ENDS, start_of
 from ..state.ended_early import refuse_mysql_commit
 from ..state.permission import Line
-from ..state.uncommitted import Ends
 from ..support.blocking import complete
 from ..support.replacing import Around, replacing
 from .async_driver import AsyncDriver, first_row_async
@@ -33,20 +32,13 @@ class MySQLState(DriverState):
     _has_ended = _is_cut = False
     _DISCONNECTED = ((2006,), (2013,))
     _ENDS_TRANSACTION = MYSQL_ENDS
-    _END_METHODS = Ends(
-        lambda connection: getattr(connection, "server_status", 1) & 1,  # mysqlclient hides it
-        commits=("commit", "begin", "autocommit"),
-        closes=("close", "ensure_closed"),
-        is_end=lambda sql: MySQLState._is_end(sql),
-    )
 
     @classmethod
     def _is_end(cls, sql: str | bytes) -> bool:
         return bool(cls._ENDS_TRANSACTION.match(sql if isinstance(sql, str) else sql[:200].decode("latin-1")))
 
-    def _implicit_ends(self) -> Ends | None:
-        is_explicit = self.autocommits() and getattr(self.connection, "autocommit_mode", True)
-        return None if is_explicit else self._END_METHODS
+    def is_implicit(self) -> bool:
+        return not (self.autocommits() and getattr(self.connection, "autocommit_mode", True))
 
     def autocommits(self) -> bool:
         return bool(self.connection.get_autocommit())

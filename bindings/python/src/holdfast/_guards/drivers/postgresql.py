@@ -5,12 +5,11 @@ from __future__ import annotations
 
 import sys
 from collections.abc import AsyncIterator, Iterator
-from contextlib import AbstractContextManager, asynccontextmanager, contextmanager, suppress
+from contextlib import AbstractContextManager, AsyncExitStack, ExitStack, asynccontextmanager, contextmanager, suppress
 from typing import Any
 
 from ..._errors import TransactionError
 from ..refusals import refuse_cut, refuse_early_end, refuse_failed, refuse_other_task
-from ..state.uncommitted import Ends
 from ..support.replacing import Around
 from .async_driver import AsyncDriver, first_row_async
 from .database import Row
@@ -18,6 +17,12 @@ from .driver import Driver
 from .driver_state import LATE_STATEMENTS_MAX, DriverState
 from .postgresql_notices import AsyncpgNotices, Listener, Psycopg2Notices, PsycopgNotices
 from .psycopg_prepared import keeping_prepared
+
+# The transaction is not ended and begun again, because it would lose what SET LOCAL has set, such as a tenant.
+_HAS_ONLY_READ = (
+    "SELECT txid_current_if_assigned() IS NULL AND NOT EXISTS (SELECT FROM pg_locks WHERE pid = pg_backend_pid() "
+    "AND locktype <> 'virtualxid' AND mode NOT IN ('AccessShareLock', 'SIReadLock'))"
+)
 
 
 class PostgreSQLState(DriverState):
@@ -46,7 +51,11 @@ class PostgreSQLState(DriverState):
 
 class _PostgreSQL(PostgreSQLState, Driver):
     def is_idle(self, may_ask: bool) -> bool:
-        return self._has_no_transaction()
+        return self.has_adopted or self._has_no_transaction()
+
+    def adopt(self) -> bool:
+        self.has_adopted = self.can_commit() and all(self.execute(_HAS_ONLY_READ) or [False])
+        return self.has_adopted
 
     def send(self, sql: str, parameters: Row) -> None:
         self._cursor().execute(sql, parameters)
@@ -66,13 +75,8 @@ class _PostgreSQL(PostgreSQLState, Driver):
 
 
 class PsycopgState(PostgreSQLState):
-    _END_METHODS = Ends(
-        lambda connection: connection.pgconn.transaction_status == PostgreSQLState._IN_TRANSACTION,
-        commits=("commit", "tpc_prepare", "tpc_commit"),
-    )
-
-    def _implicit_ends(self) -> Ends | None:
-        return None if self.autocommits() or self.connection._num_transactions else self._END_METHODS
+    def is_implicit(self) -> bool:
+        return not (self.autocommits() or self.connection._num_transactions)
 
     def _status(self) -> int:
         return int(self.connection.pgconn.transaction_status)
@@ -101,6 +105,8 @@ class Psycopg(PsycopgState, _PostgreSQL):
 
     def _transaction(self) -> Around:
         """Without autocommit, psycopg would hide a COMMIT statement by beginning the next transaction."""
+        if self.has_adopted:
+            return (yield from Driver._transaction(self))
         self._refuse_pipeline()
         connection, finished = self.connection, False
         before = connection._autocommit  # the public setter would repeat is_idle(), slowly
@@ -123,14 +129,29 @@ class Psycopg(PsycopgState, _PostgreSQL):
 
 
 class Psycopg2(_PostgreSQL):
-    _END_METHODS = Ends(
-        lambda connection: connection.info.transaction_status == PostgreSQLState._IN_TRANSACTION,
-        commits=("commit", "tpc_prepare", "tpc_commit"),
-        rollbacks=("rollback", "tpc_rollback", "reset"),
-    )
+    def is_implicit(self) -> bool:
+        """After True, the connection is inside a with statement of Holdfast's, so adopt() must follow."""
+        return not self.autocommits() and self._enter()
 
-    def _implicit_ends(self) -> Ends | None:
-        return None if self.autocommits() else self._END_METHODS
+    def adopt(self) -> bool:
+        try:
+            return super().adopt()
+        finally:
+            if not self.has_adopted:
+                self._leave()
+
+    def _enter(self) -> bool:
+        """Only the refusal of a second entry reveals the program's own `with connection`."""
+        try:
+            sys.modules["psycopg2.extensions"].connection.__enter__(self.connection)
+        except self.connection.ProgrammingError:
+            return False
+        return True
+
+    def _leave(self) -> None:
+        """The driver has no way out of a with statement that leaves the transaction open."""
+        with suppress(self.connection.Error):  # the connection may be broken
+            sys.modules["psycopg2.extensions"].connection.__exit__(self.connection, Exception, None, None)
 
     def in_transaction(self) -> bool:
         return not self._has_no_transaction() or self._awaits_begin()
@@ -139,17 +160,10 @@ class Psycopg2(_PostgreSQL):
         return bool(self.connection.closed == 2)
 
     def _awaits_begin(self) -> bool:
-        """Return whether an idle connection is inside `with connection`, whose transaction begins at a statement.
-
-        Only a second entry reveals that. Its exit commits nothing, and sends nothing.
-        """
-        base = sys.modules["psycopg2.extensions"].connection
-        try:
-            base.__enter__(self.connection)
-        except self.connection.ProgrammingError:
-            return True
-        base.__exit__(self.connection, None, None, None)
-        return False
+        """Return whether an idle connection is inside `with connection`, whose transaction begins at a statement."""
+        if has_entered := self._enter():
+            self._leave()
+        return not has_entered
 
     def execute_alone(self, sql: str) -> None:
         """Inside `with connection`, psycopg2 sends BEGIN even in autocommit. That transaction is still empty."""
@@ -167,7 +181,8 @@ class Psycopg2(_PostgreSQL):
         return True
 
     def _transaction(self) -> Around:
-        with self._autocommit(False):
+        with ExitStack() as stack:
+            stack.callback(self._leave) if self.has_adopted else stack.enter_context(self._autocommit(False))
             yield from super()._transaction()
 
     def watching(self) -> Around:
@@ -235,7 +250,11 @@ class Asyncpg(AsyncDriver):
 
 class AsyncPsycopg(PsycopgState, AsyncDriver):
     async def is_idle(self, may_ask: bool) -> bool:
-        return self._has_no_transaction()
+        return self.has_adopted or self._has_no_transaction()
+
+    async def adopt(self) -> bool:
+        self.has_adopted = self.can_commit() and all(await self.execute(_HAS_ONLY_READ) or [False])
+        return self.has_adopted
 
     async def in_transaction(self) -> bool:
         self._refuse_pipeline()
@@ -246,7 +265,12 @@ class AsyncPsycopg(PsycopgState, AsyncDriver):
         """Turn autocommit on, or psycopg would hide a COMMIT statement by beginning the next transaction."""
         self._refuse_pipeline()
         finished = False
-        async with self._autocommit(), self.connection.transaction():
+        async with AsyncExitStack() as stack:
+            if not self.has_adopted:
+                await stack.enter_async_context(self._autocommit())
+            await stack.enter_async_context(
+                super()._transaction() if self.has_adopted else self.connection.transaction()
+            )
             yield
             await self._outwait_other_tasks()
             finished = True

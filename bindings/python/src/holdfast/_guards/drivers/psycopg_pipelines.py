@@ -23,7 +23,7 @@ Statement = tuple[str, Row]  # the parameters are numbers, ASCII text or None
 
 def with_pipelines(database: Database) -> Database:
     """Use the result only for transactions whose first statement is Holdfast's. Until that, none is open."""
-    if type(database) is Psycopg and _takes_pipelines(database.connection):
+    if type(database) is Psycopg and not database.has_adopted and _takes_pipelines(database.connection):
         return _Pipelined(database.connection)
     return database
 

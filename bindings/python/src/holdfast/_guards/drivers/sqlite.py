@@ -3,13 +3,11 @@
 
 from __future__ import annotations
 
-import functools
 import sys
 from collections.abc import Callable
 from typing import Any
 
 from ..refusals import is_missing_savepoint, refuse_early_end
-from ..state.uncommitted import Ends
 from .async_driver import AsyncDriver, first_row_async
 from .database import Row
 from .driver import Driver
@@ -28,6 +26,9 @@ class SQLiteState(DriverState):
     def autocommits(self) -> bool:
         return not self.connection.in_transaction and (self.connection.isolation_level is None or self._mode() is True)
 
+    def is_implicit(self) -> bool:
+        return self._mode() is False or (self._mode() is not True and self.connection.isolation_level is not None)
+
     def can_commit(self) -> bool:
         try:
             return bool(self.connection.in_transaction)
@@ -41,20 +42,9 @@ class SQLiteState(DriverState):
 
 
 class SQLite(SQLiteState, Driver):
-    _END_METHODS = Ends(
-        lambda connection: connection.in_transaction, loses=lambda connection, key: SQLite(connection)._loses(key)
-    )
-
-    def _implicit_ends(self) -> Ends | None:
-        is_explicit = self._mode() is True or (self.connection.isolation_level is None and self._mode() is not False)
-        return None if is_explicit else self._END_METHODS
-
-    def _loses(self, key: str) -> bool:
-        """`with connection` commits without a call of commit(). The caller is about to roll back anyway."""
-        find = functools.partial(self.execute, "SELECT 1 FROM holdfast_done WHERE name = ?", (key,))
-        was_marked = find()
-        self.connection.rollback()
-        return bool(was_marked and not find())
+    def adopt(self) -> bool:
+        """In that mode, nothing shows what the transaction has done."""
+        return self._mode() is False
 
     def is_idle(self, may_ask: bool) -> bool:
         return not self.connection.in_transaction or self._mode() is False
@@ -91,11 +81,6 @@ class SQLite(SQLiteState, Driver):
 
 
 class Aiosqlite(SQLiteState, AsyncDriver):
-    _END_METHODS = Ends(lambda connection: connection._connection and connection.in_transaction)
-
-    def _implicit_ends(self) -> Ends | None:
-        return None if self.connection.isolation_level is None else self._END_METHODS
-
     async def is_idle(self, may_ask: bool) -> bool:
         return not self.connection.in_transaction
 

@@ -11,7 +11,7 @@ from typing import Any, NoReturn
 from ..._errors import TransactionError, Unsupported
 from ..._guarded import guarded
 from ..._native import steady_ns
-from ..checks import escapes, query_caches, replica_reads, saves, testcase, unsaved
+from ..checks import escapes, query_caches, replica_reads, saves, tenants, unsaved
 from ..checks.replica_objects import check_origin
 from ..drivers.attempt import attempt
 from ..drivers.database import Database, Row, first_row, undoing
@@ -21,11 +21,9 @@ from ..refusals import forbids_savepoints, is_conflict, refuse_early_end
 from ..state.ended_early import refuse_lost, refuse_silent_rollback
 from ..state.joins import Joins
 from ..state.permission import Line, Permission
-from ..state.uncommitted import Ends, Work, expect_commit
 from ..support.blocking import complete
 from . import permission_hooks
 
-_END_METHODS = Ends(lambda connection: not connection.autocommit, ("_commit",), ("_rollback",), ("_close",))
 _ENDS = ("commit", "rollback", "close")
 _SAVEPOINT_ENDS = ("savepoint_commit", "savepoint_rollback")
 _COMMITS = ("commit", "savepoint_commit")
@@ -45,6 +43,8 @@ def _prove(joins: Joins, name: str) -> None:
     try:
         if name == "commit" and joins.needs_proof and connection.connection:
             Django(connection).driver().refuse_if_failed()
+        for check in joins.before_commit:
+            check()
         permission_hooks.leave_in_django(connection, commits=True)
     except BaseException:
         with suppress(Exception):  # the connection may be broken, or the transaction is a test's
@@ -100,10 +100,12 @@ class Django(Database):
         blocks = self._connection.atomic_blocks
         return bool(blocks and blocks[-1]._from_testcase)
 
-    def expect_commit(self, job: Work) -> None:
+    def is_implicit(self) -> bool:
         """With autocommit off, not even the outermost atomic() commits."""
-        if not (self._connection.in_atomic_block and self._connection.commit_on_exit):
-            expect_commit(self._connection, _END_METHODS, job)
+        return not (self._connection.in_atomic_block and self._connection.commit_on_exit)
+
+    def key_prefix(self, key: str) -> str:
+        return tenants.key_prefix(self._connection, key)
 
     def note_success(self) -> None:
         for outermost in self._connection.atomic_blocks[:1]:
@@ -183,14 +185,13 @@ class Django(Database):
     def execute_alone(self, sql: str) -> None:
         self.execute(sql)
 
-    def refresh(self, objects: Sequence[Any], expire: bool, strict: bool) -> None:
+    def refresh(self, objects: Sequence[Any], expire: bool) -> None:
         for instance in objects:
             if not hasattr(instance, "refresh_from_db"):
                 raise TypeError(f"refresh= takes instances of models, not {type(instance).__name__}")
             with replica_reads.unwatched():
-                check_origin(instance, self._connection, strict)
-            with query_caches.refreshing():
-                instance.refresh_from_db(using=self._connection.alias)  # a router might choose a replica
+                check_origin(instance, self._connection)
+            instance.refresh_from_db(using=self._connection.alias)  # a router might choose a replica
 
     def _watch_objects(self, joins: Joins) -> None:
         joins.at_end += unsaved.watch(id(joins)), replica_reads.watch(self._connection)
@@ -201,16 +202,16 @@ class Django(Database):
         self._watch_objects(joins)
         locked_at = min(permission.locked_at[digest] for digest in digests)
         for instance in objects:
-            with unsaved.refreshing(instance, locked_at, refuses=True):
-                self.refresh([instance], expire=True, strict=True)
+            with unsaved.refreshing(instance, locked_at):
+                self.refresh([instance], expire=True)
 
-    def load_under_join(self, objects: Sequence[object], stamps: Sequence[str], strict: bool) -> None:
+    def load_under_join(self, objects: Sequence[object], stamps: Sequence[str]) -> None:
         joins = self.watch_end(awaited=False)
         self._watch_objects(joins)
         joined_at = min(joins.joined_at.setdefault(stamp, steady_ns()) for stamp in stamps)
         for instance in objects:
-            with unsaved.refreshing(instance, joined_at, refuses=False):
-                self.refresh([instance], expire=True, strict=strict)
+            with unsaved.refreshing(instance, joined_at):
+                self.refresh([instance], expire=True)
 
     def watch_escapes(self) -> Callable[[], None]:
         return escapes.watch_aliases(self._connection)
@@ -218,17 +219,17 @@ class Django(Database):
     def check_saves(self) -> Callable[[], None]:
         return saves.watch(self._connection)
 
-    def begin_join(self, strict: bool) -> None:
-        if not self.in_transaction():
-            raise TransactionError("join() needs an open transaction; call it inside atomic()")
-        if self.is_enclosed():
-            testcase.refuse_or_warn(strict)
+    def begin_join(self) -> None:
+        self._require_transaction("join()")
 
     def begin_lock(self) -> bool:
+        self._require_transaction("lock_in()")
+        return False
+
+    def _require_transaction(self, call: str) -> None:
         if not self.in_transaction() or self.is_enclosed():
             in_test = ". That of the TestCase does not exist in production" if self.is_enclosed() else ""
-            raise TransactionError(f"lock_in() needs an open transaction; call it inside atomic(){in_test}")
-        return False
+            raise TransactionError(f"{call} needs an open transaction; call it inside atomic(){in_test}")
 
     def note_rollback(self) -> None:
         permission_hooks.lose_in_django(self._connection)

@@ -14,6 +14,7 @@ from ..._guarded import guarded
 from ..._metrics.process import this_process
 from ..checks import escapes, saves, session_routing
 from ..checks.unflushed import covering_sessions, sessions_of
+from ..checks.versions import check_sqlalchemy
 from ..drivers.async_driver import AsyncDriver
 from ..drivers.attempt import attempt
 from ..drivers.database import Database, Row, first_row, undoing
@@ -21,10 +22,10 @@ from ..drivers.driver import Driver
 from ..drivers.driver_state import LATE_STATEMENTS_MAX, DriverState
 from ..drivers.lookup import async_driver_class, driver_class
 from ..refusals import forbids_savepoints, is_aborted, is_conflict, refuse_early_end, refuse_other_task, refusing_failed
+from ..state import history
 from ..state.ended_early import refuse_sqlalchemy_commit
 from ..state.joins import Joins, replacing_ends
 from ..state.permission import Line, Permission
-from ..state.uncommitted import Ends, Work, expect_commit
 from ..support.blocking import complete
 from ..support.replacing import Around, replacing
 from . import permission_hooks
@@ -35,7 +36,6 @@ from .sqlalchemy_hooks import checking_connection_hooks, run_session_hooks, skip
 _ENDS = ("_commit_impl", "_rollback_impl")
 _TWO_PHASE_ENDS = ("_commit_twophase_impl", "_rollback_twophase_impl")
 _STATEMENTS = ("execute", "scalar", "exec_driver_sql")
-_END_METHODS = Ends(lambda transaction: transaction.is_active)
 
 
 def _wait_for(result: object) -> object:
@@ -46,7 +46,7 @@ def _wait_for(result: object) -> object:
     return await_only(result)
 
 
-def _watch_end(connection: Any, awaited: bool) -> Joins:
+def watch_end(connection: Any, awaited: bool) -> Joins:
     wrapper = _end_after_async if awaited else _end_after
     return Joins.of(connection) or Joins(connection, wrapper, _ENDS, _TWO_PHASE_ENDS)
 
@@ -56,7 +56,7 @@ def _end(joins: Joins, awaited: bool) -> Coroutine[Any, Any, None]:
     own = joins.connection()
     for peer, *_ in chain.from_iterable(joins.peers):
         if peer is not own and peer.in_transaction():
-            joins.pass_to(_watch_end(peer, awaited))
+            joins.pass_to(watch_end(peer, awaited))
             break
     return joins.end(awaited)
 
@@ -67,6 +67,8 @@ def _prove(joins: Joins, name: str) -> None:
     try:
         if joins.needs_proof and not connection.invalidated:
             SQLAlchemyConnection(connection).refuse_if_failed()
+        for check in joins.before_commit:
+            check()
         permission_hooks.leave_in_sqlalchemy(connection, commits=True)
     except BaseException:
         with suppress(Exception):  # the connection may be broken
@@ -124,10 +126,6 @@ def _awaits_begin(connection: Any) -> bool:
     return driver.isolation_level is not None
 
 
-def _outlasts_savepoint(transaction: Any) -> bool:
-    return transaction.is_active and not all(_awaits_begin(entry[0]) for entry in transaction._connections.values())
-
-
 @contextmanager
 def _beginning_binds(transaction: Any) -> Iterator[None]:
     """Begin on each bind that a session's next savepoint reaches. One that was only read gives up its file lock."""
@@ -176,6 +174,35 @@ def _watching_mysql(connection: Any, driver: DriverState) -> Around:
     return watching
 
 
+def is_of_test(session: Any) -> bool:
+    """Return whether the session's commit only ends a savepoint, if its Connection has a transaction."""
+    return getattr(session, "join_transaction_mode", None) == "create_savepoint"
+
+
+def _commits(session: Any, connection: object) -> bool:
+    transaction = session.get_transaction()
+    return bool(transaction and connection in transaction._connections and transaction._connections[connection][2])
+
+
+def _has_autobegun(session: Any) -> bool:
+    """A transaction that begin_nested() has begun claims to be explicit, but no with statement has it."""
+    transaction = session.get_transaction()
+    origin = getattr(transaction, "origin", None)  # SQLAlchemy 1.4 has none
+    if origin is None or session.in_nested_transaction():
+        return not transaction._trans_subject
+    return bool(origin.name == "AUTOBEGIN")
+
+
+def _has_only_read(session: Any) -> bool:
+    if session.in_nested_transaction() or not (session.is_active and session._is_clean()):
+        return False
+    for connection, _, commits, _ in session.get_transaction()._connections.values():
+        past = history.of(connection)
+        if not (commits and (past.has_only_read_since_savepoint if is_of_test(session) else past.has_only_read)):
+            return False
+    return True
+
+
 def _objects() -> Any:
     from .. import objects
 
@@ -192,6 +219,7 @@ class SQLAlchemyConnection(Database):
         self._source = source
         self.identity = id(source)
         bind = self._bind()
+        check_sqlalchemy(source, bind)
         dialect, self.pool = bind.dialect, bind.engine.pool
         self.dialect = dialect.name.replace("mariadb", "mysql")
         self.is_async = dialect.is_async
@@ -213,16 +241,19 @@ class SQLAlchemyConnection(Database):
     def is_idle(self, may_ask: bool) -> bool:
         return not self._source.in_transaction()
 
-    def expect_commit(self, job: Work) -> None:
-        self._expect_commit_of(self._connection(), _END_METHODS, job)
+    def is_implicit(self) -> bool:
+        owners = [session for session in sessions_of(self._source) if _commits(session, self._source)]
+        return history.of(self._source).is_implicit or any(map(_has_autobegun, owners))
 
-    def _expect_commit_of(self, owner: Any, ends: Ends, job: Work) -> None:
-        wrapper = None
-        if self.is_async:
-            from sqlalchemy.ext.asyncio.base import ReversibleProxy
+    def end_reading(self) -> bool:
+        past = history.of(self._source)
+        if not (self._source.in_transaction() and past.is_implicit and past.has_only_read) or any(self._sessions()):
+            return False
+        self._source.commit()
+        return True
 
-            wrapper = ReversibleProxy._retrieve_proxy_for_target(owner, regenerate=False)
-        expect_commit(owner.get_transaction(), ends, job, wrapper)
+    def renew_snapshot(self) -> None:
+        history.renew_snapshot(self._connection())
 
     def commit_last(self, name: str) -> None:
         for session in sessions_of(self._source):
@@ -360,7 +391,7 @@ class SQLAlchemyConnection(Database):
     def one_connection(self) -> AbstractContextManager[object]:
         return closing(self._source.begin())
 
-    def begin_join(self, strict: bool) -> None:
+    def begin_join(self) -> None:
         """SQLAlchemy begins a transaction by itself."""
 
     def begin_lock(self) -> bool:
@@ -393,7 +424,7 @@ class SQLAlchemyConnection(Database):
         for session in self._sessions() if call else ():
             _objects().expiring.refuse_outdated_changes(session, call)
 
-    def refresh(self, objects: Sequence[object], expire: bool, strict: bool) -> None:
+    def refresh(self, objects: Sequence[object], expire: bool) -> None:
         if objects:
             raise TypeError(
                 "refresh= loads objects of an ORM, and needs their Session instead of a Connection; if that session "
@@ -411,8 +442,8 @@ class SQLAlchemyConnection(Database):
             else:
                 _objects().expiring.load(session, ())
 
-    def load_under_join(self, objects: Sequence[object], stamps: Sequence[str], strict: bool) -> None:
-        super().load_under_join(objects, stamps, strict)
+    def load_under_join(self, objects: Sequence[object], stamps: Sequence[str]) -> None:
+        super().load_under_join(objects, stamps)
         for session in () if self.keeps_objects else self._sessions():
             _objects().joined.reload_unchanged(session, self.is_async)
 
@@ -451,7 +482,7 @@ class SQLAlchemyConnection(Database):
 
     def watch_end(self, awaited: bool) -> Joins:
         """A session's commit() is not the end if its Connection has begun the transaction."""
-        return _watch_end(self._connection(), awaited)
+        return watch_end(self._connection(), awaited)
 
 
 class SQLAlchemySession(SQLAlchemyConnection):
@@ -487,11 +518,9 @@ class SQLAlchemySession(SQLAlchemyConnection):
         while (inner := self._source.get_nested_transaction()) and inner not in self._block._iterate_self_and_parents():
             inner.commit()
 
-    def prepare_close(self, must_commit_alone: bool) -> None:
+    def prepare_close(self) -> None:
         self.end_block()
         try:
-            if must_commit_alone:
-                self._refuse_other_binds()
             run_session_hooks(self._source)
         except Exception as error:
             if is_aborted(error):
@@ -502,16 +531,6 @@ class SQLAlchemySession(SQLAlchemyConnection):
 
     def _skipping_hooks(self) -> AbstractContextManager[None]:
         return skipping_session_hooks(self._source) if self._has_run_hooks else nullcontext()
-
-    def _refuse_other_binds(self) -> None:
-        self._source.flush()
-        for connection, *_ in self._source.get_transaction()._connections.values():
-            if connection is not self._block_connection and not escapes.is_allowed(connection.engine):
-                raise TransactionError(
-                    "this block has used a second bind of the session, which cannot commit together with the first; "
-                    "with commit=True, lock= or retries=, pass a session of the work's database alone. If a retry may "
-                    "repeat the writes to that bind, as for a log, call holdfast.allow_second_database(engine)"
-                )
 
     def watch_escapes(self) -> Callable[[], None]:
         return escapes.watch_binds(self._source, self._connected.engine)
@@ -524,30 +543,32 @@ class SQLAlchemySession(SQLAlchemyConnection):
         return bool(getattr(self._bind(), "in_transaction", bool)())
 
     def is_enclosed(self) -> bool:
-        mode = getattr(self._source, "join_transaction_mode", None)
-        return mode == "create_savepoint" and not self._source.in_transaction() and self._has_outer_transaction()
+        return is_of_test(self._source) and not self._source.in_transaction() and self._has_outer_transaction()
 
-    def expect_commit(self, job: Work) -> None:
-        transaction = self._source.get_transaction()
-        if self._has_outer_transaction() and not transaction._connections[self._bind()][2]:  # it is not ours to commit
-            super().expect_commit(job)
-        elif self._may_be_implicit(transaction):
-            ends = Ends(_outlasts_savepoint) if self._source.in_nested_transaction() else _END_METHODS
-            self._expect_commit_of(self._source, ends, job)
+    def is_implicit(self) -> bool:
+        if self._has_outer_transaction() and not (is_of_test(self._source) or _commits(self._source, self._bind())):
+            return SQLAlchemyConnection(self._bind()).is_implicit()
+        return _has_autobegun(self._source)
 
-    def _may_be_implicit(self, transaction: Any) -> bool:
-        """One that begin_nested() has begun claims to be explicit, but no with statement has it."""
-        if not hasattr(transaction, "origin") or transaction.origin.name == "AUTOBEGIN":
-            return True
-        return self._source.in_nested_transaction() and not getattr(transaction, "_trans_subject", None)
+    def end_reading(self) -> bool:
+        """Unlike a rollback, a commit cannot lose a write that has gone past SQLAlchemy."""
+        session = self._source
+        if not (session.in_transaction() and _has_autobegun(session) and _has_only_read(session)):
+            return False
+        expires, session.expire_on_commit = session.expire_on_commit, False
+        try:
+            session.commit()
+        finally:
+            session.expire_on_commit = expires
+        return True
 
-    def begin_join(self, strict: bool) -> None:
+    def begin_join(self) -> None:
         """A holder that had no connection yet could find the pool emptied by its waiters."""
         self._has_begun = not (self._source.in_transaction() or self._has_outer_transaction())
         self._connection()
 
     def begin_lock(self) -> bool:
-        self.begin_join(strict=True)
+        self.begin_join()
         return self._has_begun
 
     def _sessions(self) -> Iterator[Any]:
@@ -564,7 +585,7 @@ class SQLAlchemySession(SQLAlchemyConnection):
         with session_routing.reading_where_locked(self._source, objects):
             treatment.load_under_lock(self._source, objects)
 
-    def load_under_join(self, objects: Sequence[object], stamps: Sequence[str], strict: bool) -> None:
+    def load_under_join(self, objects: Sequence[object], stamps: Sequence[str]) -> None:
         self.load_under_lock(objects, stamps)
 
     def has_changes(self) -> bool:
@@ -579,7 +600,7 @@ class SQLAlchemySession(SQLAlchemyConnection):
         return Joins.of(self._connected or self._bind())
 
     def watch_end(self, awaited: bool) -> Joins:
-        joins = _watch_end(self._connected, awaited)
+        joins = watch_end(self._connected, awaited)
         joins.peers.append(self._source.get_transaction()._connections.values())
         return joins
 
@@ -605,7 +626,7 @@ class SQLAlchemySession(SQLAlchemyConnection):
     def restore_snapshot(self, snapshot: Any, objects: Sequence[object]) -> None:
         snapshot.restore(self._source, objects)
 
-    def refresh(self, objects: Sequence[object], expire: bool, strict: bool) -> None:
+    def refresh(self, objects: Sequence[object], expire: bool) -> None:
         with session_routing.reading_where_locked(self._source, objects):
             if self.keeps_objects:
                 _objects().keeping.load(self._source, objects)

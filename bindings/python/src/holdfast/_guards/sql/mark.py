@@ -5,6 +5,8 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
+from ..._options import DATABASE_KEEP_MAX_MS
+
 Period = tuple[str, bytes, int, int]  # as in Claim.period
 
 _DAY_MS = 86_400_000
@@ -18,7 +20,7 @@ class Mark(NamedTuple):
     @classmethod
     def of(cls, name: bytes, request: str | bytes | None, keep_ms: int, period: Period | None) -> Mark:
         if period is None:
-            return cls(_key(name), _digest(request), keep_ms or _DAY_MS)
+            return cls(_key(name), _digest(request), keep_ms or DATABASE_KEEP_MAX_MS)
         _, name, length_ms, ended_ms = period
         return cls(_key(name), _digest(request), max(keep_ms, max(length_ms, -ended_ms) + _DAY_MS))
 
@@ -26,6 +28,9 @@ class Mark(NamedTuple):
     def of_any_run(cls, name: bytes) -> Mark:
         """Each run of a periodic job locks this row, so that runs of different periods do not overlap."""
         return cls(_key(name + b"#holdfast-running"), "", _DAY_MS)
+
+    def under(self, prefix: str) -> Mark:
+        return self._replace(key=prefix + self.key)
 
 
 def _digest(request: str | bytes | None) -> str:

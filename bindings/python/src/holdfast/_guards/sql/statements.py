@@ -19,20 +19,31 @@ MYSQL_ENDS = re.compile(
     r"|(CREATE|DROP)(?!\s+(OR\s+REPLACE\s+)?TEMPORARY))\b",
     re.I,
 )
+_COMMENTS = r"(?:\s|--[^\n]*\n|/\*(?:[^*]|\*(?!/))*\*/)*"
+_WRITES = re.compile(
+    rf"{_COMMENTS}(?:INSERT|UPDATE|DELETE|REPLACE|MERGE|TRUNCATE|CALL|WITH\b.*[()]\s*(?:INSERT|UPDATE|DELETE|MERGE))\b"
+    r"(?!\s+(?:INTO\s+)?holdfast_)",  # SQLite's guards are writes
+    re.I | re.S,
+)
+_QUERIES = re.compile(rf"{_COMMENTS}[(\s]*(?:SELECT|WITH)\b", re.I)
+_LOCKS = re.compile(r"\b(?:UPDATE|FOR\s+(?:KEY\s+)?SHARE|SHARE\s+MODE|INTO)\b", re.I)
+_CALLS = re.compile(r"""([\w.`"]+)\s*\(""")
+# The words that may precede a parenthesis in a statement that only reads. Any other function may write or lock.
+_HARMLESS = re.compile(
+    r"select|from|join|on|using|where|having|by|and|or|not|in|any|all|exists|as|union|except|intersect|distinct|between"
+    r"|like|case|when|then|else|over|filter|lateral|values|row|cast|(var)?char|numeric|decimal|count|sum|min|max|avg"
+    r"|coalesce|ifnull|nullif|if|greatest|least|abs|round|lower|upper|length|trim|concat|substr(ing)?|now|date|extract"
+    r"|row_number|json_(extract|unquote)",
+    re.I,
+)
 
 _TEXT = {
     "postgresql": "convert_from(decode({}, 'hex'), 'UTF8')",
     "mysql": "CONVERT(UNHEX(CONVERT({} USING ascii)) USING utf8mb4)",
 }
-# Without a limit in milliseconds, the session's own timeout applies. PostgreSQL's 0 means for ever.
-_WAIT = {
-    "postgresql": "coalesce({}::bigint, "
-    "nullif(1000 * extract(epoch FROM current_setting('lock_timeout')::interval), 0)::bigint, 2147483647)",
-    "mysql": "COALESCE({}, 1000 * @@innodb_lock_wait_timeout)",
-}
 
 # By statement and position: the expression that a server evaluates in place of a parameter.
-_EXPRESSIONS = {"mark": {0: _TEXT}, "open": {5: _WAIT}, "begin": {5: _WAIT}}
+_EXPRESSIONS = {"mark": {0: _TEXT}}
 
 
 @functools.cache
@@ -60,6 +71,26 @@ def text_literal(dialect: str, text: str) -> str:
     """Return an expression that compares with the keys of marks by its bytes."""
     digits = f"'{text.encode().hex()}'"
     return {"mysql": "X{}", "sqlite": "CAST(X{} AS TEXT)"}.get(dialect, _TEXT["postgresql"]).format(digits)
+
+
+def is_write(sql: object) -> bool:
+    return isinstance(sql, str) and bool(_WRITES.match(sql))
+
+
+def is_query(sql: object) -> bool:
+    """Return whether this statement reads the transaction's snapshot, and locks no row."""
+    return isinstance(sql, str) and bool(_QUERIES.match(sql)) and _judge_query(sql)[0]
+
+
+def only_reads(sql: object) -> bool:
+    """Like is_query(), if the statement surely has no other effect."""
+    return isinstance(sql, str) and bool(_QUERIES.match(sql)) and _judge_query(sql)[1]
+
+
+@functools.lru_cache(maxsize=256)
+def _judge_query(sql: str) -> tuple[bool, bool]:
+    is_plain = not (_LOCKS.search(sql) or _WRITES.match(sql))
+    return is_plain, is_plain and all(map(_HARMLESS.fullmatch, _CALLS.findall(sql)))
 
 
 def start_of(sql: object) -> str:

@@ -45,6 +45,7 @@ class Joins:
         """`wrapper` gets these joins, a method's name, and a call of the original. It calls end() when that is due."""
         self.holds: list[Any] = []
         self.joined_at: dict[str, int] = {}  # in Django, by stamp
+        self.before_commit: list[Callable[[], None]] = []  # these may refuse it
         self.at_end: list[Callable[[], None]] = []
         self.looks: list[Callable[[], None]] = []  # of take-over. They follow the transaction, on its connection
         self.peers: list[Iterable[Any]] = []  # of each session that has joined: a live view of its connections

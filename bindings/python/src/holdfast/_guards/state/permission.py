@@ -7,7 +7,6 @@ each lock must leave before its end.
 
 from __future__ import annotations
 
-import logging
 import re
 from collections.abc import Awaitable, Callable, Collection, Coroutine, Sequence
 from contextlib import suppress
@@ -15,12 +14,12 @@ from functools import partial
 from itertools import count
 from typing import Any, NamedTuple
 
+from ..._errors import TransactionError
 from ..._native import steady_ns
 from ..refusals import ends_mysql_transaction, is_failed_proof, raise_if_lock_lost
 from ..sql.mysql_tags import BEFORE_COMMIT, CLEAR, NO_PROOF, end_work
 from ..sql.statements import BLANKS, ENDS, MYSQL_ENDS, start_of
 from ..support.blocking import awaiting
-from ..support.first_time import is_first_time
 
 _SAVEPOINT = re.compile(
     rf"{BLANKS}(?:SAVEPOINT|(ROLLBACK)\s+(?:(?:WORK|TRANSACTION)\s+)?TO(?:\s+SAVEPOINT\b)?)\s*[`\"]?([^`\"\s;]+)", re.I
@@ -29,9 +28,6 @@ ROLLBACK = re.compile(rf"{BLANKS}ROLLBACK\b", re.I)
 _MAINTENANCE = re.compile(rf"{BLANKS}(ANALYZE|OPTIMIZE)\s+((LOCAL|NO_WRITE_TO_BINLOG)\s+)?TABLE", re.I)  # these commit
 
 _positions = count()
-_warned: dict[object, object] = {}
-
-log = logging.getLogger("holdfast")
 
 
 class Line(NamedTuple):
@@ -107,8 +103,8 @@ class Permission:
                 return partial(self.leave, entries=undone, proves=NO_PROOF if sees_errors else BEFORE_COMMIT)
             self._savepoints[name] = next(_positions)
         elif self._is_mysql and is_commit(text):
+            self._refuse_implicit_commit(text)
             self._savepoints.clear()
-            self._warn_of_implicit_commit(text)
             return partial(self.end, commits=True)
         elif self._is_mysql and self.entries and ROLLBACK.match(text):
             return self._end_at_rollback
@@ -119,9 +115,12 @@ class Permission:
         await self.end(line, commits=False)
         self._lose(line)
 
-    def _warn_of_implicit_commit(self, sql: str) -> None:
-        if self.entries and not ENDS.match(sql) and is_first_time(_warned, "implicit commit"):
-            log.warning("MySQL commits at %r, so the statements after it run without their lock", sql[:60])
+    def _refuse_implicit_commit(self, sql: str) -> None:
+        if self.entries and not ENDS.match(sql):
+            raise TransactionError(
+                f"MySQL would commit at {sql[:60]!r}, and run the later statements without their lock; send that "
+                "statement outside the transaction"
+            )
 
     def note_error(self, line: Line, sql: object, error: BaseException) -> bool:
         """Return whether MySQL may have rolled back. All entries must then leave."""

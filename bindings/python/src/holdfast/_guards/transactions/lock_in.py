@@ -157,6 +157,8 @@ class Locking:
         flow = self._flow
         self._has_begun = await flow.call(self._database.begin_lock)
         self._is_cancelled, self._obstacle = False, None
+        if not self._has_begun and not self._is_bare:
+            await flow.call(self._database.renew_snapshot)
         stamps = await flow.call(flow.guarded_stamps)
         permission = await flow.call(self._find_permission, for_block)
         locked = permission.digests if permission else set()
@@ -179,6 +181,7 @@ class Locking:
             permission.confirm(self._entry, self._digests)
         if is_new and not self._is_bare:
             await flow.call(flow.watch_work)
+        await flow.sweep_later()
         return True
 
     # The permission
@@ -269,7 +272,7 @@ class Locking:
         if is_conflict(error) or is_outdated(error):
             raise SerializationFailure(
                 f"this transaction conflicts with another one over {name!r} ({text_of(error).splitlines()[0]}); roll "
-                "back and retry it. To avoid that, lock all names in one call, before the first read or write"
+                "back and retry it. To avoid that, commit after a login's queries, and then lock all names in one call"
             ) from error
         if is_timeout(error):
             one_of = "one of " if len(self._digests) > 1 else ""
@@ -301,7 +304,7 @@ class Locking:
         self._obstacle = look.obstacle
         if not look.has_ended or not (self._is_cancelled or is_timeout(error)):  # LK008 has lost the earlier work
             return False
-        flow.extend_wait(take_over.SHORTEST_SILENCE_MS)  # for the holder's rollback
+        flow.extend_wait(take_over.SHORTEST_SILENCE_MS)  # the look may have been another call's
         return True
 
     def _new_look(self) -> take_over.Look:

@@ -15,9 +15,9 @@ from typing import NoReturn
 from ..._errors import Done, Mismatch, TransactionError
 from ..._result import Outcome
 from ..drivers.database import Database, Row
-from ..refusals import is_failed_proof, is_missing_savepoint, is_too_large, refuse_early_end, text_of
+from ..refusals import is_missing_savepoint, is_too_large, refuse_early_end, text_of
 from ..sql.mark import Mark
-from ..sql.statements import statement, to_bytes
+from ..sql.statements import to_bytes
 from .steps import Discard, Flow
 
 _OPEN_PREFIX = "#holdfast-open-"  # begins the request of a mark whose work has not finished
@@ -70,10 +70,8 @@ class _SQLiteBracket(Bracket):
         """Any earlier mark has another request than this open one. If it expires before it is read, try again."""
         open_mark = mark._replace(request=_OPEN_PREFIX + self._nonce + mark.request)
         try:
-            await self._flow.run("try_once" if self._flow.is_bounded else "once", *open_mark)
+            await self._flow.run("try_once", *open_mark)
         except Mismatch:
-            if not self._flow.is_bounded:  # that routine has rolled the transaction back
-                raise Done from None
             found = await read_result(self._flow, mark)
             return await self._write_mark(mark) if found is None else found
         return None
@@ -222,14 +220,14 @@ async def lock_row(flow: Flow, mark: Mark, is_own: bool) -> None:
 
 
 async def undo_all(flow: Flow) -> None:
-    """Roll the whole transaction back, for a block that has no savepoint. The routine does so for an unknown scope."""
+    """Roll the whole transaction back, for a block that has no savepoint. Later writes must not commit alone."""
     with suppress(Exception):  # a session whose flush has failed has rolled back by itself
         line = await flow.line()
         try:
-            await line.call(line.execute, statement("mysql", "undo", "'-'"))
+            for sql in "ROLLBACK AND NO CHAIN NO RELEASE", "START TRANSACTION READ ONLY":
+                await line.call(line.execute, sql)
         except Exception as error:
-            if not is_failed_proof(error):
-                await line.call(line.close, error)
+            await line.call(line.close, error)
         await flow.call(flow.database.note_undo)
 
 
@@ -250,7 +248,8 @@ async def find_row(flow: Flow, job: Outcome, mark: Mark) -> bool:
     """Return whether the work has committed, and tell the job. This takes a transaction of its own."""
 
     async def read() -> None:
-        if (found := await read_result(flow, mark)) is not None:
+        prefix = await flow.call(flow.database.key_prefix, mark.key)
+        if (found := await read_result(flow, mark.under(prefix))) is not None:
             job._found_done(found)
 
     await flow.begin_reading(job, read)

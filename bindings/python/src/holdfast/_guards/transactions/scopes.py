@@ -3,47 +3,47 @@
 
 from __future__ import annotations
 
-import logging
 from collections.abc import Sequence
 from contextlib import AbstractContextManager, nullcontext, suppress
+from datetime import datetime, timezone
 from typing import Any, Generic, TypeVar
 from weakref import ref
 
-from ..._errors import Done, SerializationFailure, TransactionError
+from ..._errors import Mismatch, SerializationFailure, TransactionError
 from ..._options import now_ms
 from ..._result import Outcome, for_database, why_lost
 from .. import doubt
 from ..checks import saves
 from ..drivers.database import Row
+from ..drivers.driver_state import DriverState
 from ..refusals import is_timeout
 from ..sql.mark import Mark
 from ..sql.statements import to_bytes
-from ..state.uncommitted import Work, handled_exception
 from ..support.blocking import complete
 from . import loss_rule
 from .cron_edits import Labels, covering_mark
-from .open_close import Bracket, find_row, lock_row, open_bracket, undo_all
+from .open_close import Bracket, lock_row, open_bracket, undo_all
 from .steps import Discard, Flow
 
-COMMIT_ADVICE = (
-    "With commit=True, lock= or retries=, once_in() needs a transaction of its own. Any read may have begun this one, "
-    "even that of an object's attribute in the key"
+COMMIT_ADVICE = "With commit=True, lock= or retries=, once_in() needs a transaction of its own"
+_IMPLICIT = (
+    "once_in() can neither commit nor join this transaction: a statement may have begun it, and it may have written or "
+    "locked. Roll it back, and move those statements into the block, or commit before the call. To join, open the "
+    "transaction with session.begin(), atomic(), psycopg's transaction(), or BEGIN on a connection with autocommit on"
 )
 _FIRST_WAIT_MS = 1000  # for another run of a periodic job
+_CLOCK_MARGIN_MS = 60_000
 
 T = TypeVar("T")
 Job = TypeVar("Job", bound=Outcome)
 
 _users: dict[int, list[ref[Flow]]] = {}  # by connection or session: its open blocks, from the outermost
 
-log = logging.getLogger("holdfast")
-
 
 class _Scope(Generic[T]):
     _flow: Flow
     _bracket: Bracket
     _is_entered = False
-    _must_commit_alone: bool  # whether a second bind of a session is refused
 
     async def _open(self) -> T:
         raise NotImplementedError
@@ -69,6 +69,7 @@ class _Scope(Generic[T]):
             if saves.is_enabled:
                 self._stop_checks = flow.database.check_saves()
             flow.begin_block()
+            await flow.sweep_later()
             return value
         except BaseException as error:
             await self.__aexit__(None, error, None)
@@ -84,7 +85,7 @@ class _Scope(Generic[T]):
         self._flow.stamps = stamps
 
     async def _close_bracket(self, stored: bytes = b"") -> None:
-        await self._flow.call(self._flow.database.prepare_close, self._must_commit_alone)
+        await self._flow.call(self._flow.database.prepare_close)
         for step in self._flow.before_close:
             await step()
         await self._bracket.close(stored)
@@ -134,7 +135,6 @@ class _Scope(Generic[T]):
 class Guarded(_Scope[Any]):
     def __init__(self, flow: Flow, lock: Any, stamps: Sequence[str]) -> None:
         self._flow, self._lock, self._stamps = flow, lock, stamps
-        self._must_commit_alone = flow.is_retrying
 
     async def _open(self) -> Any:
         flow = self._flow
@@ -195,24 +195,17 @@ class _OfJob(_Scope[Job]):
 class OnceInStore(_OfJob[Job]):
     """The store has granted the job, or has found it done."""
 
-    def __init__(self, flow: Flow, job: Job, mark: Mark, stamps: Sequence[str]) -> None:
+    def __init__(self, flow: Flow, job: Job, mark: Mark, stamps: Sequence[str], least_keep_ms: int) -> None:
         self._flow, self._job, self._mark, self._stamps = flow, job, mark, stamps
-        self._must_commit_alone = flow.is_retrying
+        self._least_keep_ms = least_keep_ms
 
     async def _open(self) -> Job:
         self._flow.start(self._job)
-        while not await self._begin():
-            await find_row(self._flow, self._job, self._mark)  # or it has just expired
+        self._mark = self._mark.under(await self._flow.call(self._flow.database.key_prefix, self._mark.key))
+        await self._flow.begin(self._opening)
         self._note_start()
         await self._flow.load(expire=True)
         return self._job
-
-    async def _begin(self) -> bool:
-        try:
-            await self._flow.begin(self._opening)
-        except Done:
-            return False
-        return True
 
     async def _opening(self) -> None:
         flow, job = self._flow, self._job
@@ -226,12 +219,17 @@ class OnceInStore(_OfJob[Job]):
         job = self._job
         if row and why_lost(job._stored or b"") is not None and to_bytes(row[0]) == self._mark.request.encode():
             job._found_done(to_bytes(row[1]) or job._stored or b"", job.done_by)
-        elif row is None:
-            log.warning(
-                "the store says that %r is done, but this database has no mark of it. If the database was "
-                "restored, the work is missing; holdfast.once_in() asks only the database",
-                job.name,
+        elif row is None and not self._may_have_expired():
+            raise Mismatch(
+                f"the store has {job.name!r:.100} as done, but this database has no mark of it; give each database its "
+                "own key, or use holdfast.once_in(). After a restore, `holdfast break` lets the work run again"
             )
+
+    def _may_have_expired(self) -> bool:
+        """The store's mark is written after the database's, and by another clock."""
+        since = self._job.done_by and self._job.done_by.since
+        age_ms = (datetime.now(timezone.utc) - since).total_seconds() * 1000 if since else 0
+        return age_ms > self._least_keep_ms - _CLOCK_MARGIN_MS
 
 
 class OnceInDatabase(_OfJob[Job]):
@@ -242,7 +240,6 @@ class OnceInDatabase(_OfJob[Job]):
     ) -> None:
         self._flow, self._job, self._mark, self._any_run, self._stamps = flow, job, mark, any_run, stamps
         self._must_commit_alone = commit
-        self._handled = handled_exception()  # the statements may run in another task
         self._has_opened = False
 
     async def _open(self) -> Job:
@@ -250,10 +247,13 @@ class OnceInDatabase(_OfJob[Job]):
         if len(self._users) > 1:
             _refuse_other_user([user for user in self._users if user() is not flow])
         flow.start(self._job)
+        await flow.end_reading()
         if self._must_commit_alone:
             await flow.require_idle(may_ask=not self._stamps, advice=COMMIT_ADVICE)
         else:
-            flow.is_nested = await self._finds_transaction()
+            flow.is_nested = await self._joins()
+        if prefix := await flow.call(flow.database.key_prefix, self._mark.key):
+            self._mark, self._any_run = self._mark.under(prefix), self._any_run and self._any_run.under(prefix)
         if not flow.is_nested:
             flow.use_pipelines()
             if flow.awaited:
@@ -265,11 +265,22 @@ class OnceInDatabase(_OfJob[Job]):
             await flow.load(expire=bool(self._stamps))
         return self._job
 
+    async def _joins(self) -> bool:
+        """Raise if nobody is known to commit the open transaction, and the block may not commit it either."""
+        flow, database = self._flow, self._flow.database
+        if not await flow.call(database.in_transaction):
+            return False
+        if (isinstance(database, DriverState) and flow.enclosing()) or not await flow.call(database.is_implicit):
+            return True
+        if not await flow.call(database.adopt):
+            raise TransactionError(_IMPLICIT)
+        return False
+
     async def _begin(self) -> None:
         flow = self._flow
         if flow.is_nested:
             if flow.database.keeps_objects:  # a session's savepoint flushes, and those writes need their check too
-                await flow.call(flow.database.refresh, (), False, flow.is_strict)
+                await flow.call(flow.database.refresh, (), False)
             return await flow.begin_nested(self._opening)
         if self._any_run and self._stamps and flow.database.dialect != "sqlite" and not flow.is_enclosed:
             with suppress(Discard):
@@ -295,11 +306,6 @@ class OnceInDatabase(_OfJob[Job]):
             self._mark = await covering_mark(self._flow, self._mark, self.covering)
         await super()._open_mark(stamps)
 
-    async def _finds_transaction(self) -> bool:
-        """Without the strict checks, the program ends the savepoint of an enclosed session itself."""
-        flow = self._flow
-        return (flow.is_enclosed and not flow.is_strict) or await flow.call(flow.database.in_transaction)
-
     async def _opening(self) -> None:
         if self._any_run:
             await lock_row(self._flow, self._any_run, self._is_own)
@@ -313,11 +319,8 @@ class OnceInDatabase(_OfJob[Job]):
                 "transaction that has read a table of the engine Aria, so all of it is rolled back; check job.done"
             )
         await super()._close()
-        if not flow.is_nested or self._job.done:
-            return
-        flow.database.note_success()
-        if all(user() in (flow, None) for user in self._users):
-            flow.database.expect_commit(Work(self._job.name, self._mark.key, self._handled))
+        if flow.is_nested and not self._job.done:
+            flow.database.note_success()
 
     async def _roll_back(self, error: BaseException) -> None:
         needs_whole_rollback, self._has_opened, has_opened = self._needs_whole_rollback(), False, self._has_opened

@@ -3,7 +3,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Coroutine, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from functools import partial
 from itertools import count
@@ -41,13 +41,14 @@ from ..sql.statements import parameters_of, statement
 from ..state.joins import Held, Joins
 from ..state.permission import Entry, Line
 from ..support.blocking import awaiting, complete
-from .waits import DEFAULT_WAIT_MS, Waits
+from . import sweep
+from .waits import DEFAULT_WAIT_MS
 
 _TRIES = 10
 _WAIT_MAX_MS = 2**31 - 1
 _ADVICE = (
     "What it has read may be out of date. Inside a transaction, use holdfast.lock_in(db, name) or lock.join(db); "
-    "holdfast.once_in(db, key) works there too, and leaves the commit to you. Threads must not share a connection. "
+    "holdfast.once_in(db, key) works there too. Threads must not share a connection. "
     'In the outer transaction of a test, give the Session join_transaction_mode="create_savepoint"'
 )
 _QUERIES = ("mark", "open", "answer")  # the statements that answer
@@ -86,6 +87,7 @@ class Flow:
     _subject: Named
     _manager: Any = None  # of the transaction or savepoint that has begun
     _deadline = _NO_WAIT
+    _unused_ms: int | None = None  # what was left of the limit when the block began
     _waits_for_itself = False
     _looks_later = False  # whether a join on MySQL has asked for take-over
     snapshot: Any = None  # with expire=False: the values that the objects had before a call with its own transaction
@@ -102,7 +104,7 @@ class Flow:
         db: Any,
         refresh: Iterable[object],
         expire: bool,
-        waits: Waits,
+        limit_ms: int,
         awaited: bool,
         retrying: bool = False,
     ) -> None:
@@ -110,7 +112,6 @@ class Flow:
             raise TypeError(f"refresh= takes a list of objects, not {type(refresh).__name__}")
         if not isinstance(expire, bool):
             raise TypeError(f"expire= takes True or False, not {type(expire).__name__}")
-        guard_ms, total_ms = waits
         self.caller, self.meter, self.awaited = caller, meter, awaited
         self.database, self.call = database_of(db, awaited)
         self.objects, self.database.keeps_objects = tuple(refresh), not expire
@@ -120,20 +121,12 @@ class Flow:
         self.at_end: list[Callable[[], Awaitable[None]]] = []  # these follow the block's commit or rollback
         self.is_enclosed = self.database.is_enclosed()
         self.is_retrying = retrying  # whether `retries` is given, even as 0
-        self.is_strict = retrying or total_ms is not None  # whether the strict checks are on
         self._send = self.database.send
-        # The routines without a limit would refuse a test's earlier reads, or roll back its whole transaction.
-        self._wait_ms = DEFAULT_WAIT_MS if guard_ms is None and self.is_enclosed else guard_ms
-        self._total = None if total_ms is None else Deadline(total_ms)
+        self._total = None if limit_ms == FOREVER else Deadline(limit_ms)
 
     @property
     def _name(self) -> str:
         return self._subject.name
-
-    @property
-    def is_bounded(self) -> bool:
-        """Whether the wait for another transaction has a limit besides the server's."""
-        return self._wait_ms is not None
 
     def use_pipelines(self) -> None:
         """Call this before a transaction of Holdfast's own begins."""
@@ -144,21 +137,39 @@ class Flow:
         if not await self.call(self.database.is_idle, may_ask):
             refuse_open(advice)
 
+    async def end_reading(self) -> None:
+        """End a transaction that a read has begun, such as that of a login."""
+        if await self.call(self.database.end_reading) and self.database.keeps_objects:
+            self.snapshot = self.database.take_snapshot()
+
     def keeping_alive(self) -> KeepAlive:
         """Surround the wait for a store's lock with this."""
         return KeepAlive(self.database)
 
     def limit(self, wait_ms: int) -> int:
-        """Shorten a wait to what is left of `within`."""
+        """Shorten a wait to what is left of the call's limit."""
         return min(wait_ms, self._total.left_ms()) if self._total else wait_ms
+
+    def limit_by(self, lock_wait_ms: int) -> int:
+        """Like limit(), for a lock's own timeout. That becomes the limit of a call which has none."""
+        if not self._total and lock_wait_ms != FOREVER:
+            self._total = Deadline(lock_wait_ms)
+        return self.limit(lock_wait_ms)
+
+    def unused_ms(self) -> int:
+        """Return the limit of the next try. The block's own time does not count."""
+        return self.limit(FOREVER) if self._unused_ms is None else self._unused_ms
+
+    def spend(self, pause_ms: int) -> float:
+        """Take the pause before the next try off its limit. Return that pause in seconds."""
+        unused_ms = self.unused_ms()
+        self._unused_ms = unused_ms if unused_ms == FOREVER else max(unused_ms - pause_ms, 0)
+        return min(pause_ms, unused_ms) / 1000
 
     def start(self, subject: Named) -> None:
         """Begin the wait for the database."""
         self._subject, self.started_ms = subject, now_ms()
-        if self._total and self._wait_ms == FOREVER:
-            self._deadline = self._total
-        elif self._wait_ms:
-            self._deadline = Deadline(self.limit(self._wait_ms))
+        self._deadline = self._total or Deadline(DEFAULT_WAIT_MS)
 
     def left_ms(self) -> int:
         return min(self._deadline.left_ms(), _WAIT_MAX_MS)
@@ -183,7 +194,7 @@ class Flow:
         self.holder = lock, grant
 
     def begin_block(self) -> None:
-        self.has_begun_block = True
+        self.has_begun_block, self._unused_ms = True, self.limit(FOREVER)
         _blocks.setdefault(self.database.block_driver.identity, []).append(ref(self))
 
     def _end_block(self) -> None:
@@ -224,11 +235,13 @@ class Flow:
         database = self.database
         self.start(lock)
         stamps = [*stamps, *new.stamps.values()] if new else stamps
+        await self.call(database.renew_snapshot)
         await self._guard_inside(stamps)
         await self.call(database.check_after_lock)
         if database.dialect == "mysql":
             await self._permit(sorted(stamps))
-        await self.call(database.load_under_join, self.objects, stamps, self.is_strict)
+        await self.call(database.load_under_join, self.objects, stamps)
+        await self.sweep_later()
         joins = database.watch_end(self.awaited)
         if new:
             await self.call(self.watch_work)
@@ -299,15 +312,22 @@ class Flow:
         return await take_over.is_asked_for(error, self.execute_quietly)
 
     async def look_later(self, look: take_over.Look) -> bool:
-        """Look on this connection once its transaction has ended. Return False if Holdfast will not see that end."""
+        return await self._after_transaction(partial(look.after_call, name=self._name))
+
+    async def sweep_later(self) -> None:
+        if self.database.dialect == "mysql" and sweep.is_due():
+            await self._after_transaction(sweep.through)
+
+    async def _after_transaction(self, step: Callable[[take_over.Execute], Coroutine[Any, Any, None]]) -> bool:
+        """Take a step on this connection once its transaction has ended. Return False if that end will go unseen."""
         database = self.database
         if isinstance(database, DriverState):
             blocks = [block for block in self.enclosing()[:1] if not block.is_nested]
             for block in blocks:
-                block.at_end.append(partial(look.after_call, self.execute, self._name))
+                block.at_end.append(partial(step, self.execute))
             return bool(blocks)
-        execute, name = partial(awaiting, await self.call(database.driver_row)), self._name
-        database.watch_end(self.awaited).looks.append(lambda: complete(look.after_call(execute, name)))
+        execute = partial(awaiting, await self.call(database.driver_row))
+        database.watch_end(self.awaited).looks.append(lambda: complete(step(execute)))
         return True
 
     # Transactions
@@ -373,6 +393,7 @@ class Flow:
         self.meter.count("take_overs")
         name = self.holder[0].name if self.holder else self._name
         log.warning("%s, in the wait for %r", report, name)
+        self.extend_wait(take_over.SHORTEST_SILENCE_MS)  # for the holder's rollback
 
     def note_take_over(self, error: BaseException) -> None:
         """Let an error of the block or of its commit say if take-over can be its cause."""
@@ -381,11 +402,11 @@ class Flow:
             take_over.note_ended(error)
 
     async def _may_start_over(self, error: Exception, tries: int) -> bool:
-        if self.is_enclosed:  # a new start would have the same snapshot
+        if self.is_enclosed or self.database.has_adopted:  # a new start would not be the same transaction
             await self._raise_if_survived(error)
             return False
         has_time = self._deadline.left_ms() > 0
-        if self._wait_ms is not None and is_timeout(error):
+        if is_timeout(error):
             if not has_time or tries >= _TRIES:  # SQLite's BEGIN IMMEDIATE has the connection's own timeout
                 raise self._busy(error) from error
         elif not (is_conflict(error) or isinstance(error, SerializationFailure)) or (tries >= _TRIES and not has_time):
@@ -404,7 +425,7 @@ class Flow:
         if is_outdated(error):
             raise SerializationFailure(
                 f"another transaction has used {self._name!r} since this one took its snapshot; retry the whole "
-                "transaction, make this call before its first read, or use READ COMMITTED"
+                "transaction, and make this call before its first read or write"
             ) from error
         self._raise_if_conflict(error)
         if is_timeout(error):
@@ -413,8 +434,7 @@ class Flow:
             await self.call(self.database.note_rollback)
 
     def _raise_if_conflict(self, error: BaseException) -> None:
-        """Without `within` and `retries`, the driver's exception propagates."""
-        if self.is_strict and is_conflict(error):
+        if is_conflict(error):
             raise self._conflict() from error
 
     def _conflict(self) -> SerializationFailure:
@@ -438,7 +458,7 @@ class Flow:
     def load(self, expire: bool) -> Awaitable[None]:
         """An object that was loaded before the guard has old values."""
         self.restore_snapshot()
-        return self.call(self.database.refresh, self.objects, expire, self.is_strict)
+        return self.call(self.database.refresh, self.objects, expire)
 
     def restore_snapshot(self) -> None:
         """The program has not asked for the rollback of an opening, of a failed try or of a repeated job."""
@@ -463,7 +483,7 @@ class Flow:
             raise_if_refusal(error, self._name)
             if name in _CLOSINGS and is_aborted(error):
                 refuse_early_end()
-            if self.is_retrying and is_read_only(error):
+            if is_read_only(error):
                 raise TransactionError(f"the transaction of {self._name!r} is read-only; use a writable one") from error
             raise
 
@@ -471,7 +491,7 @@ class Flow:
         database, dialect = self.database, self.database.dialect
         sql = statement(dialect, name, database.placeholder)
         if name in _BOUNDED:
-            left_ms = self.left_ms() if self.is_bounded else None
+            left_ms = self.left_ms()
             if dialect == "sqlite":
                 return self.call(database.send_within, left_ms, self._send, sql, values)
             position = _BOUNDED[name]
@@ -489,10 +509,10 @@ class Flow:
     def note_own_joins(self, stamps: Sequence[str]) -> None:
         """A wait for the caller's own join on another connection could only end in Busy."""
         if self.database.pool and _joined and any(map(self._is_joined_elsewhere, stamps)):
-            self._waits_for_itself, self._wait_ms, self._deadline = True, 0, _NO_WAIT
+            self._waits_for_itself, self._deadline = True, _NO_WAIT
 
     async def guard(self, stamps: Sequence[str]) -> None:
         """All holders lock the rows in the same order."""
         self.note_own_joins(stamps)
         for stamp in sorted(stamps):
-            await self.run("join" if self.is_bounded else "guard", stamp)
+            await self.run("join", stamp)

@@ -3,7 +3,6 @@
 
 import runpy
 import time
-import warnings
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 
@@ -92,12 +91,8 @@ class InTestCase(TestCase):
 
     def test_a_join_that_production_would_refuse(self):
         with pytest.raises(holdfast.TransactionError, match="atomic"):
-            holdfast.lock("account:1").join(connection, within=10)
+            holdfast.lock("account:1").join(connection)
         with pytest.raises(holdfast.TransactionError, match="atomic"):
             self.client.get("/without-atomic")
         with pytest.raises(holdfast.TransactionError, match="atomic"):
             call_command(WithoutAtomic())
-        with warnings.catch_warnings(record=True) as shown:
-            warnings.simplefilter("error")
-            assert holdfast.lock("account:1").join(connection).owned()
-        assert [warning.filename for warning in shown] == [__file__]

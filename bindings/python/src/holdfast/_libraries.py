@@ -1,8 +1,11 @@
 # SPDX-License-Identifier: MIT
-"""Chooses the SQLite that libholdfast uses. Import this before the native module.
+"""Chooses the SQLite and the OpenSSL that libholdfast uses. Import this before the native module.
 
 Two copies of SQLite in one process drop each other's file locks. If Python's copy is loaded first, the dynamic loader
 gives it to libholdfast too. The wheel's copy serves only where Python's is missing or too old, as in RHEL 9.
+
+The loader also gives Python's modules an OpenSSL that libholdfast has loaded first. A Python that brings its own, as
+from conda, could not load `ssl` or `hashlib` with the system's older one.
 """
 
 import os
@@ -17,3 +20,6 @@ with suppress(ImportError):
         import ctypes
 
         ctypes.CDLL(_BUNDLED, ctypes.RTLD_GLOBAL)
+
+with suppress(ImportError):
+    import _ssl  # noqa: F401

@@ -1,0 +1,76 @@
+# SPDX-License-Identifier: MIT
+"""What a transaction of SQLAlchemy has done so far.
+
+MySQL does not tell an ordinary account whether its transaction has written or locked, so the statements are watched.
+"""
+
+from __future__ import annotations
+
+import sys
+from types import FrameType
+from typing import Any
+
+from ..sql.statements import is_query, only_reads
+
+_ATTRIBUTE = "_holdfast_history"
+_CONNECTIONS = "sqlalchemy.engine.base"
+
+
+class History:
+    def __init__(self, is_implicit: bool, is_known: bool = True) -> None:
+        self.is_implicit = is_implicit  # whether a statement has begun the transaction
+        self.has_snapshot = not is_known
+        self.has_only_read = self.has_only_read_since_savepoint = is_known
+
+
+def of(connection: object) -> History:
+    """Assume the worst of a transaction that has begun before Holdfast was imported."""
+    return vars(connection).get(_ATTRIBUTE) or History(is_implicit=True, is_known=False)
+
+
+def note_begin(connection: object) -> None:
+    setattr(connection, _ATTRIBUTE, History(_is_autobegin(sys._getframe())))
+
+
+def note_twophase(connection: object, _xid: object) -> None:
+    history = History(is_implicit=False)
+    history.has_only_read = False  # no plain COMMIT can end it
+    setattr(connection, _ATTRIBUTE, history)
+
+
+def _is_autobegin(frame: FrameType | None) -> bool:
+    """Return whether the connection has called its own begin(). The event is the same in both cases."""
+    while frame and not (frame.f_code.co_name == "begin" and frame.f_globals.get("__name__") == _CONNECTIONS):
+        frame = frame.f_back
+    if not (frame and (caller := frame.f_back)):
+        return not frame  # an AsyncConnection calls begin() as the first function of a greenlet
+    return caller.f_globals.get("__name__") == _CONNECTIONS and caller.f_code.co_name != "begin"
+
+
+def note_statement(connection: Any, sql: str) -> None:
+    history = of(connection)
+    if not history.has_snapshot:
+        history.has_snapshot = is_query(sql) if _is_mysql(connection) else not sql.startswith(("SAVEPOINT", "SET"))
+    if sql.startswith("SAVEPOINT"):
+        history.has_only_read, history.has_only_read_since_savepoint = False, True
+    elif history.has_only_read_since_savepoint and not only_reads(sql) and sql != "BEGIN":  # as in a hook for SQLite
+        history.has_only_read = history.has_only_read_since_savepoint = False
+
+
+def has_old_snapshot(connection: Any) -> bool:
+    """Return whether a read would miss what was committed since an earlier one. SERIALIZABLE notices that by itself."""
+    level = connection.get_execution_options().get("isolation_level") or connection.default_isolation_level
+    return of(connection).has_snapshot and str(level).replace("_", " ").upper() == "REPEATABLE READ"
+
+
+def renew_snapshot(connection: Any) -> None:
+    """At MySQL's default level, begin anew if nothing is lost by that. A level that the program has chosen stays."""
+    history = of(connection)
+    is_stock = _is_mysql(connection) and "isolation_level" not in connection.get_execution_options()
+    if is_stock and history.has_only_read and has_old_snapshot(connection):
+        connection.exec_driver_sql("COMMIT").close()
+        setattr(connection, _ATTRIBUTE, History(history.is_implicit))
+
+
+def _is_mysql(connection: Any) -> bool:
+    return connection.dialect.name in ("mysql", "mariadb")

@@ -1,0 +1,206 @@
+# SPDX-License-Identifier: MIT
+"""A plain lock around the statements of Django or SQLAlchemy, and the snapshots from before a lock."""
+
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, suppress
+
+import pytest
+import sqlalchemy.orm
+from django.db.transaction import atomic
+
+import holdfast
+from async_databases import DEPOSIT, opened, run, through
+from databases import Bank, only
+from holdfast import _plain
+from support import PATIENCE, in_loop
+
+FRAMEWORKS = ("session", "core", "django")
+
+
+class Row(sqlalchemy.orm.declarative_base()):
+    __tablename__ = "account"
+    id = sqlalchemy.Column(sqlalchemy.Integer, primary_key=True)
+    balance = sqlalchemy.Column(sqlalchemy.Integer)
+
+
+@only(*FRAMEWORKS)
+@pytest.mark.parametrize("commits", [True, False])
+def test_it_lasts_until_the_end_of_its_writes(bank, local, name, commits):
+    with suppress(KeyError), bank.begun():
+        with local.lock(name) as lock:
+            bank.deposit()
+        assert local.holder(name) and not lock.held
+        if not commits:
+            raise KeyError
+    assert not local.holder(name) and bank.balance == commits
+
+
+@only(*FRAMEWORKS)
+def test_a_lock_for_other_work_ends_with_its_block(bank, local, name):
+    with bank.begun():
+        bank.deposit()
+        with local.lock(name):
+            bank.value("SELECT balance FROM account")
+        bank.deposit()
+        with local.semaphore(name + "s", 2):
+            bank.deposit()
+        assert not local.holder(name) and not local.holder(name + "s")
+    assert bank.balance == 3
+
+
+@only(*FRAMEWORKS)
+def test_a_commit_inside_the_block_keeps_the_lock(bank, local, name):
+    with local.lock(name):
+        for _ in range(2):
+            with bank.begun():
+                bank.deposit()
+            assert local.holder(name)
+    assert not local.holder(name)
+
+
+@only("psycopg-django", "pymysql-session")
+def test_the_caller_takes_a_kept_lock_again_and_nobody_else(bank, local, name):
+    def is_busy(lock):
+        with ThreadPoolExecutor() as pool:
+            return not pool.submit(lock.acquire, blocking=False).result(PATIENCE)
+
+    with bank.begun():
+        for lock in local.all(local.lock(name), local.lock(name + "b")), local.lock(name), local.lock(name, timeout=0):
+            with lock:
+                bank.run(f"UPDATE account SET balance = {bank.value('SELECT balance FROM account') + 1}")
+                assert not local.lock(name).acquire(blocking=False)
+            assert is_busy(local.lock(name)) and local.holder(name)
+        for kind in local.writer, local.reader:
+            with kind(name + "rw", timeout=0):
+                bank.deposit()
+    assert bank.balance == 5 and not any(local.holder(name + end) for end in ("", "b", "rw"))
+
+
+@only("sqlite3-session")
+def test_changes_that_are_flushed_after_the_block_keep_it_too(bank, local, name):
+    lock = local.lock(name)
+    lock.acquire()
+    bank.db.get(Row, 1).balance += 1
+    lock.release()
+    assert local.holder(name)
+    bank.db.commit()
+    assert not local.holder(name) and bank.balance == 1
+
+
+@only("psycopg-session", "psycopg-django")
+def test_a_loss_before_the_commit_rolls_back(bank, local, name):
+    with pytest.raises(holdfast.LockLost, match="rolled back"), bank.begun():
+        with local.lock(name):
+            bank.deposit()
+        local.close()
+    assert bank.balance == 0
+
+
+@only("psycopg-session")
+def test_a_wait_that_kept_locks_may_have_made_endless_ends(bank, local, name, monkeypatch):
+    monkeypatch.setattr(_plain, "_PATIENCE_MS", 50)
+    with holdfast.Store() as other, ThreadPoolExecutor() as pool, bank.begun():
+        assert pool.submit(other.lock(name + "b").acquire).result(PATIENCE)
+        with local.writer(name) as writer:
+            bank.deposit()
+            with pytest.raises(holdfast.Unsupported, match="commit first"):
+                writer.downgrade()
+        with pytest.raises(holdfast.Deadlock, match="keeps the lock"):
+            local.lock(name + "b").acquire()
+
+
+@only("psycopg-core")
+def test_statements_that_no_transaction_will_commit_do_not_keep_it(bank, local, name):
+    with bank.engine.connect().execution_options(isolation_level="AUTOCOMMIT") as connection:
+        with local.lock(name):
+            connection.exec_driver_sql(DEPOSIT)
+        assert not local.holder(name)
+    with bank.db.begin(), sqlalchemy.orm.Session(bank.db, join_transaction_mode="create_savepoint") as of_test:
+        with local.lock(name):
+            of_test.get(Row, 1).balance += 1
+            of_test.commit()
+        assert not local.holder(name)
+
+
+@through("session", "core")
+@in_loop
+async def test_under_asyncio(bank, way, local, name):
+    async with opened(bank, way) as db:
+        for _ in range(2):
+            async with local.lock(name):
+                await run(db, DEPOSIT)
+            assert local.holder(name)
+        await db.commit()
+        assert not local.holder(name) and bank.balance == 2
+
+
+@only("pymysql-session", "mysqldb-session", "mysqldb-core", "psycopg-session")
+@pytest.mark.parametrize("form", ["plain", "commit after the block", "lock_in", "join"])
+def test_a_crowd_that_has_read_its_user_loses_nothing(bank, local, name, form):
+    together = threading.Barrier(6)
+
+    def deposit(own):
+        own.run(f"UPDATE account SET balance = {own.value('SELECT balance FROM account') + 1}")
+
+    def request(_):
+        with closing(Bank(f"{bank.driver}-{bank.layer}", bank.url)) as own:
+            own.value("SELECT balance FROM account")
+            together.wait(PATIENCE)
+            if form in ("lock_in", "join"):
+                holdfast.lock_in(own.db, name) if form == "lock_in" else local.lock(name).join(own.db)
+                deposit(own)
+            else:
+                with local.lock(name, timeout=PATIENCE):
+                    deposit(own)
+                    if form == "plain":
+                        own.db.commit()
+            own.db.commit()
+
+    with ThreadPoolExecutor(6) as pool:
+        list(pool.map(request, range(6)))
+    assert bank.balance == 6
+
+
+@only("pymysql-session")
+@pytest.mark.parametrize(
+    "earlier", ["INSERT INTO account VALUES(2, 0)", "SELECT 1 FROM account WHERE id = 2 FOR UPDATE"]
+)
+def test_a_snapshot_that_cannot_be_renewed_refuses_the_write(bank, local, name, earlier):
+    bank.value("SELECT balance FROM account")
+    bank.run(earlier)
+    with local.lock(name + "log"):
+        bank.deposit()  # this rests on no read
+    with local.lock(name):
+        bank.value("SELECT balance FROM account")
+        with pytest.raises(holdfast.TransactionError, match="older than that lock"):
+            bank.deposit()
+    bank.db.rollback()
+    assert bank.outside("SELECT count(*) + sum(balance) FROM account") == 1
+
+
+@only("mysqldb-core")
+def test_a_level_that_the_program_has_chosen_keeps_its_snapshot(bank, local, name):
+    bank.db.execution_options(isolation_level="REPEATABLE READ")
+    bank.value("SELECT balance FROM account")
+    bank.outside(DEPOSIT)
+    with local.lock(name):
+        assert bank.value("SELECT balance FROM account") == 0
+
+
+@only("mysqldb-django", "psycopg-django")
+def test_django_at_repeatable_read(bank, local, name):
+    def deposit():
+        with local.lock(name):
+            bank.value("SELECT balance FROM account")
+            bank.deposit()
+
+    level = "repeatable read" if bank.dialect == "mysql" else pytest.importorskip("psycopg").IsolationLevel(3)
+    bank.db.close()
+    bank.db.settings_dict["OPTIONS"] = {"isolation_level": level}
+    with atomic(bank.db.alias):
+        deposit()
+    with pytest.raises(holdfast.TransactionError, match="older than that lock"), atomic(bank.db.alias):
+        bank.value("SELECT balance FROM account")
+        deposit()
+    assert bank.balance == 1
