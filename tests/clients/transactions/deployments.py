@@ -14,7 +14,10 @@ AS $$BEGIN RAISE serialization_failure; END$$"""
 # Each call needs one of these.
 DROP_OPENINGS = {
     "mysql": [f"DROP PROCEDURE holdfast_{name}" for name in ("begin", "join", "open", "begin_work")],
-    "postgresql": ["DROP FUNCTION holdfast_open, holdfast_lock(text, bigint), holdfast_begin_work"],
+    "postgresql": [
+        "DROP FUNCTION holdfast_open, holdfast_begin_work",
+        "DROP FUNCTION holdfast_lock(text, bigint), holdfast_lock(text[], bigint)",
+    ],
 }
 
 

@@ -4,8 +4,10 @@
 released.py RELEASE_SOURCE LIBRARY DATABASE_URL STORE_URL [CHARSET]
 """
 
+import ctypes
 import runpy
 import sys
+from importlib import import_module
 from importlib.util import find_spec, module_from_spec, spec_from_file_location
 from pathlib import Path
 
@@ -23,5 +25,15 @@ def import_release(source: Path) -> None:
     vars(sys.modules["holdfast"]).setdefault("InDoubt", type("InDoubt", (Exception,), {}))  # the worker names it
 
 
-import_release(Path(sys.argv.pop(1)))
+def use_its_statements(source: Path) -> None:
+    """The release calls routines whose statements today's native module lacks."""
+    statement = ctypes.CDLL(str(source / "build/src/libholdfast.so")).hf_guard_statement
+    statement.restype = ctypes.c_char_p
+    native = vars(import_module("holdfast._native"))
+    native["guard_statement"] = lambda *words: statement(*map(str.encode, words)).decode()
+
+
+release = Path(sys.argv.pop(1))
+import_release(release)
+use_its_statements(release)
 runpy.run_module("main", run_name="__main__")
