@@ -40,7 +40,7 @@ static void on_refused(struct claim *claim, int status, const hf_error *err)
 
     output_begin(output, claim->id, status, err);
     if (status == HF_DONE)
-        handle_describe_result(&claim->handle, output);
+        handle_describe_result(&claim->handle, err->holder.since_ms, output);
     output_end(output);
     end_claim(claim, HF_OK, NULL);
 }

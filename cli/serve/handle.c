@@ -169,7 +169,15 @@ void handle_describe_grant(const struct handle *handle, struct output *output)
     describe_mark(handle, &period, output);
 }
 
-void handle_describe_result(const struct handle *handle, struct output *output)
+/* A database keeps its mark for the period's length and a day after the work, even if the period was over by then. */
+static bool database_must_have_mark(const hf_period *period, int64_t done_ms)
+{
+    int64_t sure_until_ms = done_ms + (period->end_ms - period->start_ms) + DAY_MS / 2;
+
+    return period->end_ms > 0 && MAX(period->end_ms, sure_until_ms) > host_wall_ms();
+}
+
+void handle_describe_result(const struct handle *handle, int64_t done_ms, struct output *output)
 {
     static const char digits[] = "0123456789abcdef";
     unsigned char     result[HF_RESULT_MAX];
@@ -187,6 +195,6 @@ void handle_describe_result(const struct handle *handle, struct output *output)
     }
     *at = '\0';
     output_plain(output, ",\"result\":", hex);
-    if (period.end_ms > 1000 * (int64_t)time(NULL)) /* the database may have forgotten a period that is over */
+    if (database_must_have_mark(&period, done_ms))
         describe_mark(handle, &period, output);
 }

@@ -30,6 +30,6 @@ int handle_complete(struct handle *handle, hf_client *client, int64_t pid, const
 
 /* Add the members of a reply with HF_OK, and of one with HF_DONE. */
 void handle_describe_grant(const struct handle *handle, struct output *output);
-void handle_describe_result(const struct handle *handle, struct output *output);
+void handle_describe_result(const struct handle *handle, int64_t done_ms, struct output *output);
 
 #endif

@@ -117,15 +117,15 @@ def test_a_call_belongs_to_the_period_in_which_it_began(box):
     assert too_late["status"] == "HF_EUNREACHABLE" and "may be done already" in too_late["text"]
 
 
-def test_a_period_that_is_done_has_its_key_until_it_is_over(box):
+def test_a_period_that_is_done_has_its_key_even_if_it_was_made_up(box):
     agent = Agent(box)
     past_month = time.strftime("%Y-%m", time.gmtime(time.time() - 40 * 86400))
-    for period, has_key in ({}, True), ({"period": past_month}, False):
+    for period in {}, {"period": past_month}:
         request = {"names": ["name"], "every": "month", "zone": "UTC", **period}
         grant = agent.call("once", **request)
         agent.call("release", of=grant["id"], result="")
         done = agent.call("once", **request)
-        assert (done["status"], done.get("key")) == ("HF_DONE", grant["key"] if has_key else None)
+        assert (done["status"], done.get("key")) == ("HF_DONE", grant["key"])
 
 
 def test_a_broken_lock_is_reported(box):
