@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"slices"
 	"time"
-	"unicode/utf8"
 )
 
 // causePatience is how long a call waits beyond its deadline to learn why it got no lock. The agent answers at once.
@@ -16,7 +15,7 @@ const causePatience = 250 * time.Millisecond
 
 // acquire waits for a grant, and counts that wait.
 func (s *Store) acquire(ctx context.Context, req request) reply {
-	if err := checkNames(req.Names); err != nil {
+	if err := checkStoreNames(req.Names); err != nil {
 		return reply{err: err}
 	}
 	if req.Unattended && req.Lease == 0 {
@@ -44,6 +43,9 @@ func (s *Store) keepAsking(ctx context.Context, req request, called time.Time) r
 		if err != nil {
 			return reply{err: err}
 		}
+		if req.Digest != "" && !slices.Contains(a.greeting.Features, "request_sha256") {
+			return reply{err: fail("HF_EAGENT", "for the option Request, the agent %s is %w", a.path, errAgentTooOld)}
+		}
 		if req.Op == "once" && req.Every != nil {
 			req.Age = time.Since(called).Milliseconds()
 		}
@@ -58,14 +60,6 @@ func (s *Store) keepAsking(ctx context.Context, req request, called time.Time) r
 		restarted = restarted || firstCrash
 		req.spend(time.Since(began))
 	}
-}
-
-// checkNames refuses bytes that encoding/json would replace, since two names could then become one.
-func checkNames(names []string) error {
-	if slices.ContainsFunc(names, func(name string) bool { return !utf8.ValidString(name) }) {
-		return fail("HF_EINVALID", "the names %q must be UTF-8", names)
-	}
-	return nil
 }
 
 // acquireThrough makes one request for a grant. An unattended grant needs a second one, which tells the agent that the

@@ -17,8 +17,7 @@ import (
 
 const shortestSilence = time.Second
 
-const endedNote = "if take-over is on, it may have ended this transaction because it was silent: " +
-	"see docs/operation/take-over.md"
+const endedNote = "take-over may have ended this transaction because it was silent: see docs/operation/take-over.md"
 
 // lostConnection matches the servers' codes, and the words of PgBouncer, go-sql-driver/mysql and pgx.
 var lostConnection = regexp.MustCompile(`^(57P01|0800[0367]|Error (1927|2006|2013))\b|^08P01.*server conn crashed|` +
@@ -49,6 +48,6 @@ func (t *transaction[T]) noteEnded(ctx context.Context, err error) error {
 // warnIfEnded logs the note for an error of the work. Callers may compare that error with ==, so it is not wrapped.
 func (t *transaction[T]) warnIfEnded(ctx context.Context) {
 	if t.mayBeEnded(ctx, t.errOfWork) {
-		endedLog.warn(ctx, fmt.Sprintf("holdfast: %v; %s", t.errOfWork, endedNote), "names", t.plan.mutex.Names)
+		endedLog.warn(ctx, fmt.Sprintf("holdfast: %v; %s", t.errOfWork, endedNote), namesAttr(t.plan.mutex.Names))
 	}
 }

@@ -7,10 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 )
-
-const databaseWait = 10 * time.Second
 
 // Guard is for an open transaction, which other code has begun. It makes the database refuse earlier holders of this
 // lock. Call it before the transaction reads what the lock protects, and unlock after the commit. The database needs
@@ -36,9 +33,7 @@ func (g *Grant) Guard(ctx context.Context, tx Tx) (err error) {
 		}
 	}
 	if asksToEndSilent(err) {
-		if failure := tx.endSilent(ctx, g, stamps); isMissingOrDenied(failure) { // no retry would ever pass
-			err = failure
-		}
+		tx.endSilent(ctx, g, stamps)
 	}
 	if err != nil && tx.rollback != nil {
 		_ = tx.rollback()
@@ -47,6 +42,9 @@ func (g *Grant) Guard(ctx context.Context, tx Tx) (err error) {
 		g.stale.Store(true)
 	}
 	g.guarded.Store(err == nil)
+	if err == nil {
+		tx.sweepSometimes(ctx, nil)
+	}
 	return g.agent.meter.countRefusal(err)
 }
 

@@ -60,8 +60,9 @@ func InstallGuards[T any](ctx context.Context, db Database[T]) error {
 
 // InstallOptions are the options of [InstallGuardsWith].
 type InstallOptions struct {
-	// TakeOver lets the next holder end a transaction that has been silent for this long; see
-	// docs/operation/take-over.md. It takes whole seconds up to a day. With 0, the database's setting stays.
+	// TakeOver lets a waiter end a transaction that has been silent for this long, even if it holds only a transaction
+	// lock and is healthy. Without it, take-over ends only a holder that has lost a store's lock, after 5 s of silence;
+	// see docs/operation/take-over.md. It takes whole seconds up to a day. With 0, the database's setting stays.
 	TakeOver time.Duration
 }
 
@@ -160,8 +161,11 @@ func (db Database[T]) inSession(ctx context.Context, steps func(Session) error) 
 	return steps(session)
 }
 
-// PruneGuards deletes expired marks, and guards that were unused for 8 days. Call it daily. It commits in batches, so
-// inside a transaction it returns [ErrTransaction].
+// PruneGuards deletes all expired marks, and guards that were unused for 8 days. It commits in batches, so inside a
+// transaction it returns [ErrTransaction].
+//
+// Few programs need it. PostgreSQL prunes by itself. On MySQL, one call in 64 prunes some rows, if Holdfast can reach a
+// connection outside the transaction. That is not so for a transaction of [MySQL] without [TakeOverThrough].
 func PruneGuards[T any](ctx context.Context, db Database[T]) error {
 	if err := db.checkExec(ctx); err != nil {
 		return err

@@ -9,7 +9,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"math"
 	"math/rand"
 	"reflect"
 	"slices"
@@ -18,7 +17,6 @@ import (
 
 const (
 	lockSavepoint = "holdfast_lock"
-	nameMax       = 1024
 	noTag         = "-"
 )
 
@@ -48,6 +46,7 @@ func LockIn(ctx context.Context, tx Tx, names []string, work func() error, optio
 		return err
 	}
 	if tx.mysql {
+		defer tx.sweepSometimes(ctx, l.pool)
 		return l.runOnMySQL(ctx, work)
 	}
 	return l.runOnPostgres(ctx, work)
@@ -58,12 +57,12 @@ type transactionLock struct {
 	tx      Tx
 	names   []string
 	digests []string
-	wait    int64   // in milliseconds
+	limit   *waitLimit
 	pool    *sql.DB // of TakeOverThrough, or nil
 }
 
 func newTransactionLock(tx Tx, names []string, options []Option) (transactionLock, error) {
-	req := newRequest("", nil, append([]Option{Wait(databaseWait)}, options...))
+	req := newRequest("", nil, options)
 	allowed := request{Wait: req.Wait, TakeOverThrough: req.TakeOverThrough}
 	if !reflect.DeepEqual(req, allowed) {
 		return transactionLock{}, fail("HF_EINVALID", "LockIn has only the options Wait and TakeOverThrough")
@@ -72,7 +71,7 @@ func newTransactionLock(tx Tx, names []string, options []Option) (transactionLoc
 	if err != nil {
 		return transactionLock{}, err
 	}
-	return transactionLock{tx, names, digests, int64(math.Ceil(*req.Wait)), req.TakeOverThrough}, tx.check()
+	return transactionLock{tx, names, digests, newWaitLimit(req.Wait), req.TakeOverThrough}, tx.check()
 }
 
 // digestsOf returns the keys of the names' rows, in the order in which every client locks them.
@@ -80,10 +79,10 @@ func digestsOf(names []string) (digests []string, err error) {
 	if len(names) == 0 {
 		return nil, fail("HF_EINVALID", "LockIn needs at least one name")
 	}
+	if err := checkNames(names); err != nil {
+		return nil, err
+	}
 	for _, name := range names {
-		if name == "" || len(name) > nameMax || !isText(name) {
-			return nil, fail("HF_EINVALID", "%.100q is no name; pass 1 to %d bytes of UTF-8 without NUL", name, nameMax)
-		}
 		sum := sha256.Sum256([]byte(name))
 		digests = append(digests, hex.EncodeToString(sum[:16]))
 	}
@@ -106,15 +105,16 @@ func (l transactionLock) countWait(ctx context.Context, take func() error) error
 }
 
 func (l transactionLock) runOnPostgres(ctx context.Context, work func() error) error {
+	wait := l.limit.inDatabase()
 	if work == nil || l.tx.enclosing() != nil { // Transact has its own proof
-		err := l.takeOnPostgres(ctx, fmt.Sprintf("holdfast_lock('#holdfast-digests:%s', %d)", l.list(), l.wait))
+		err := l.takeOnPostgres(ctx, fmt.Sprintf("holdfast_lock('#holdfast-digests:%s', %d)", l.list(), wait))
 		if err != nil || work == nil {
 			return err
 		}
 		return work()
 	}
 	tag := newTag()
-	if err := l.takeOnPostgres(ctx, fmt.Sprintf("holdfast_begin_work('%s', '%s', %d)", tag, l.list(), l.wait)); err != nil {
+	if err := l.takeOnPostgres(ctx, fmt.Sprintf("holdfast_begin_work('%s', '%s', %d)", tag, l.list(), wait)); err != nil {
 		return err
 	}
 	if err := work(); err != nil {
@@ -184,12 +184,4 @@ func (l transactionLock) failWith(ctx context.Context, err error) error {
 		return fail("HF_ETRANSACTION", "%s: %w; pass a transaction that is open", failure, err)
 	}
 	return fmt.Errorf("holdfast: %s: %w", failure, err)
-}
-
-func listNames(names []string) string {
-	const most = 8
-	if len(names) > most {
-		return fmt.Sprintf("%q and %d more", names[:most], len(names)-most)
-	}
-	return fmt.Sprintf("%q", names)
 }

@@ -6,12 +6,14 @@ import (
 	"context"
 	"database/sql"
 	"errors"
+	"math/rand"
 	"strings"
 	"sync"
 	"time"
 )
 
-// A look ends the silent holders of some names on MySQL, which shows them only outside a transaction.
+// A look ends the silent holders of some names on MySQL, which shows them only outside a transaction. A look
+// without names is a sweep, which prunes some expired rows, and needs the same kind of connection.
 type look struct {
 	list  string // stamps or digests, separated by commas
 	names []string
@@ -24,6 +26,9 @@ func (k look) run(ctx context.Context, server sender) (hasEnded bool, err error)
 	defer cancel()
 	var ended string
 	err = server.Exec(ctx, "ROLLBACK AND NO CHAIN NO RELEASE")
+	if err == nil && k.list == "" {
+		return false, server.Exec(ctx, "CALL holdfast_sweep()")
+	}
 	if err == nil {
 		err = server.Exec(ctx, "CALL holdfast_end_silent('"+k.list+"')")
 	}
@@ -36,7 +41,7 @@ func (k look) run(ctx context.Context, server sender) (hasEnded bool, err error)
 }
 
 func (k look) warnOfFailure(ctx context.Context, err error) {
-	if err != nil {
+	if err != nil && k.list != "" {
 		failedTakeOverLog.warn(ctx, "holdfast: take-over has failed: "+translate(err).Error(), namesAttr(k.names))
 	}
 }
@@ -90,23 +95,24 @@ func (q *queuedLook) endsHolderSoon(ctx context.Context) bool {
 }
 
 // withTakeOver looks for a silent holder after a wait in vain.
-func (l transactionLock) withTakeOver(ctx context.Context, wait func() error) error {
-	began := time.Now()
-	err := wait()
+func (l transactionLock) withTakeOver(ctx context.Context, wait func(ms int64) error) error {
+	began, limit := time.Now(), l.limit.inDatabase()
+	err := wait(limit)
 	if err == nil {
 		return nil
 	}
 	k, waited := look{l.list(), l.names, meterIn(ctx)}, time.Since(began)
 	switch {
-	case refusalCode(err) == "LK008" && waited.Milliseconds() >= l.wait: // the server has rolled back
+	case refusalCode(err) == "LK008" && waited.Milliseconds() >= limit: // the server has rolled back
 		_, _ = k.run(ctx, txSender{l.tx})
 	case asksToEndSilent(err):
 		if l.pool != nil && k.queueIn(ctx, l.pool).endsHolderSoon(ctx) {
-			return wait()
+			l.limit.allowForTakeOver()
+			return wait(l.limit.inDatabase())
 		}
 		return fail("HF_BUSY", "%w; %s", withoutCode(err), l.lookLater(ctx, k))
 	case errors.Is(err, context.DeadlineExceeded), ctx.Err() != nil && waited >= shortestSilence:
-		if pool := l.knownPool(); pool != nil { // the driver has closed the waiter's own connection
+		if pool := l.tx.knownPool(l.pool); pool != nil { // the driver has closed the waiter's own connection
 			k.queueIn(ctx, pool)
 		}
 	}
@@ -117,7 +123,7 @@ func (l transactionLock) withTakeOver(ctx context.Context, wait func() error) er
 func (l transactionLock) lookLater(ctx context.Context, k look) string {
 	if outer, ok := l.tx.enclosing().(*mysqlRoutines); ok {
 		outer.looks.Store(k.list, k)
-	} else if pool := l.knownPool(); pool == nil {
+	} else if pool := l.tx.knownPool(l.pool); pool == nil {
 		return "for take-over, give LockIn the option TakeOverThrough"
 	} else if l.pool == nil {
 		k.queueIn(ctx, pool)
@@ -125,20 +131,32 @@ func (l transactionLock) lookLater(ctx context.Context, k look) string {
 	return "LockIn makes that call itself, so try again"
 }
 
-// knownPool returns a pool of the transaction's database, or nil.
-func (l transactionLock) knownPool() *sql.DB {
-	if l.pool != nil {
-		return l.pool
+// knownPool returns the given pool, or else another one of the transaction's database, or nil.
+func (tx Tx) knownPool(given *sql.DB) *sql.DB {
+	if given != nil {
+		return given
 	}
-	if outer, ok := l.tx.enclosing().(*mysqlRoutines); ok && outer.pool != nil {
+	if outer, ok := tx.enclosing().(*mysqlRoutines); ok && outer.pool != nil {
 		return outer.pool
 	}
-	if l.tx.pool != nil {
-		if pool, err := l.tx.pool(); err == nil {
+	if tx.pool != nil {
+		if pool, err := tx.pool(); err == nil {
 			return pool
 		}
 	}
 	return nil
+}
+
+func isSweepDue() bool { return rand.Intn(64) == 0 }
+
+// sweepSometimes is for a call in the application's transaction. Transact has its own sweep.
+func (tx Tx) sweepSometimes(ctx context.Context, given *sql.DB) {
+	if !tx.mysql || !isSweepDue() || tx.enclosing() != nil {
+		return
+	}
+	if pool := tx.knownPool(given); pool != nil {
+		look{}.queueIn(ctx, pool)
+	}
 }
 
 // runLooks uses a connection that Transact still has after its transaction, since other waiters may fill the pool.
@@ -150,7 +168,6 @@ func (r *mysqlRoutines) runLooks(ctx context.Context, server sender) {
 }
 
 // endSilent rolls back, and ends the transactions of earlier holders that are silent, so that the next call passes.
-func (tx Tx) endSilent(ctx context.Context, g *Grant, stamps []string) error {
-	_, err := look{strings.Join(stamps, ","), g.names, g.agent.meter}.run(ctx, txSender{tx})
-	return err
+func (tx Tx) endSilent(ctx context.Context, g *Grant, stamps []string) {
+	_, _ = look{strings.Join(stamps, ","), g.names, g.agent.meter}.run(ctx, txSender{tx})
 }

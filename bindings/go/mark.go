@@ -4,12 +4,19 @@ package holdfast
 
 import "context"
 
+// markTerms are the options of OnceIn.
+type markTerms struct {
+	digest string // of the request; empty if there is none
+	keep   int64  // in milliseconds
+	limit  *waitLimit
+}
+
 // A mark is a row of holdfast_done that OnceIn writes. The key of its scope is always sent in hexadecimal, so that the
 // connection's charset cannot change it.
 type mark struct {
 	scope
-	tx     Tx
-	req    request
+	tx Tx
+	markTerms
 	isOpen bool // its scope may be on MySQL's list
 }
 
@@ -17,7 +24,7 @@ func (m *mark) open(ctx context.Context, name string) (_ outcome, err error) {
 	if m.scope, err = newScope(name); err != nil {
 		return outcome{}, err
 	}
-	args := []any{m.nonce, m.hexKey(), orNone(digest(m.req.Request)), int64(m.req.Keep), int64(*m.req.Wait)}
+	args := []any{m.nonce, m.hexKey(), orNone(m.digest), m.keep, m.limit.inDatabase()}
 	if m.tx.mysql {
 		return m.openOnMySQL(ctx, args)
 	}
@@ -25,7 +32,7 @@ func (m *mark) open(ctx context.Context, name string) (_ outcome, err error) {
 	if err := m.tx.queryRow(ctx, "SELECT holdfast_open($1, '-', $2, $3, $4, $5)", args...).Scan(&answer); err != nil {
 		return outcome{}, translate(err)
 	}
-	return m.readOpening(ctx, answer)
+	return m.readOpening(answer)
 }
 
 func (m *mark) close(ctx context.Context, stored []byte) error {

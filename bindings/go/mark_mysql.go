@@ -27,7 +27,7 @@ func (m *mark) openOnMySQL(ctx context.Context, args []any) (outcome, error) {
 		return m.readLarge(ctx)
 	}
 	m.isOpen = answer.String == m.prefix()+"run"
-	return m.readOpening(ctx, answer.String)
+	return m.readOpening(answer.String)
 }
 
 // readLarge reads a result whose hexadecimal form exceeds max_allowed_packet, for which holdfast_open either fails or
@@ -42,7 +42,7 @@ func (m *mark) readLarge(ctx context.Context) (outcome, error) {
 	if err := m.tx.queryRow(ctx, fmt.Sprintf(query, name)).Scan(&request, &stored); err != nil {
 		return outcome{}, translate(err)
 	}
-	if string(request) != digest(m.req.Request) { // so the NULL had another cause
+	if string(request) != m.digest { // so the NULL had another cause
 		return outcome{}, errUnknownAnswer("NULL")
 	}
 	return outcome{stored: stored, wasDone: true}, nil

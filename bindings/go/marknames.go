@@ -43,14 +43,14 @@ func (tx Tx) markNames(ctx context.Context, key string) (name, garbled string, e
 
 // readGarbled looks for a mark under a garbled name, while the key's own mark is open. If there is one, it takes that
 // open mark back. It opens the name and rolls back, because a SELECT would fix MySQL's snapshot before the work.
-func (tx Tx) readGarbled(ctx context.Context, name string, req request) (outcome, error) {
+func (tx Tx) readGarbled(ctx context.Context, name string, terms markTerms) (outcome, error) {
 	if row, err := tx.rowName(ctx, name); row != name || err != nil { // a row with its hash belongs to another key
 		return outcome{}, err
 	}
 	if err := tx.exec(ctx, "SAVEPOINT "+garbledSavepoint); err != nil {
 		return outcome{}, err
 	}
-	m := &mark{tx: tx, req: req}
+	m := &mark{tx: tx, markTerms: terms}
 	defer m.abandon(ctx)
 	out, err := m.open(ctx, name)
 	if err != nil {

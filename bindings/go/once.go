@@ -57,7 +57,7 @@ func (s *Store) Once(ctx context.Context, name string, work func(context.Context
 		return nil, err
 	}
 	if err := r.grant.complete(encodeResult(result), markPatience); err != nil {
-		return result, fmt.Errorf("%w; the work of %q has run, but may run again", err, name)
+		return result, fmt.Errorf("%w; the work of %s has run, but may run again", err, quote(name))
 	}
 	return result, nil
 }

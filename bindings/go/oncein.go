@@ -4,10 +4,7 @@ package holdfast
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
-	"fmt"
 	"reflect"
 	"sync"
 )
@@ -19,14 +16,16 @@ var inOnce sync.Map // has the identity of each transaction in which a OnceIn ru
 // A onceRun is one call of OnceIn.
 type onceRun struct {
 	tx           Tx
-	req          request
+	terms        markTerms
 	hasSavepoint bool // MariaDB refuses one after a read of an Aria table
 	mayHaveMark  bool
 }
 
 // OnceIn is for an open transaction. It runs work in tx, unless an earlier run of this key has committed, and returns
 // the result of that one run. It needs no store, since its mark is a row in tx. The work counts as done when the caller
-// commits. A key has 1 to 2,048 bytes. A result that another language has stored as JSON is returned as its JSON text.
+// commits, and by default for ever. A key has 1 to 2,048 bytes. A result that another language has stored as JSON is
+// returned as its JSON text.
+//
 // Where you can begin the transaction yourself, prefer [Transact] with a [Key], which also checks the commit.
 //
 // If work fails, its statements are rolled back, its error is returned, and the transaction can go on. But a deadlock
@@ -39,8 +38,8 @@ type onceRun struct {
 // The options are [Keep], [Request] and [Wait]. If another transaction is running the same key, OnceIn waits for it, by
 // default for at most 10 s, and then returns [ErrBusy]. A key that was done for another request gives [ErrMismatch].
 func OnceIn(ctx context.Context, tx Tx, key string, work func() ([]byte, error), options ...Option) ([]byte, error) {
-	req := newRequest("", nil, append([]Option{Keep(defaultKeep), Wait(databaseWait)}, options...))
-	allowed := request{Keep: req.Keep, hasKeep: true, Request: req.Request, Wait: req.Wait}
+	req := newRequest("", nil, append([]Option{KeepForever()}, options...))
+	allowed := request{Keep: req.Keep, hasKeep: true, Digest: req.Digest, Wait: req.Wait}
 	if !reflect.DeepEqual(req, allowed) || req.Keep < millis(leastKeep) {
 		return nil, fail("HF_EINVALID", "OnceIn has only the options Keep, of at least 100 ms, Request and Wait")
 	}
@@ -54,7 +53,8 @@ func OnceIn(ctx context.Context, tx Tx, key string, work func() ([]byte, error),
 		return nil, fail("HF_ETRANSACTION", "a transaction can run only one OnceIn at a time")
 	}
 	defer inOnce.Delete(tx.identity)
-	run := &onceRun{tx: tx, req: req}
+	defer tx.sweepSometimes(ctx, nil)
+	run := &onceRun{tx: tx, terms: markTerms{req.Digest, int64(req.Keep), newWaitLimit(req.Wait)}}
 	return run.inSavepoint(ctx, func() ([]byte, error) { return run.markAndWork(ctx, key, work) })
 }
 
@@ -120,12 +120,12 @@ func (r *onceRun) markAndWork(ctx context.Context, key string, work func() ([]by
 	if err != nil {
 		return nil, err
 	}
-	m := &mark{tx: r.tx, req: r.req}
+	m := &mark{tx: r.tx, markTerms: r.terms}
 	defer m.abandon(ctx)
 	out, err := m.open(ctx, name)
 	r.mayHaveMark = !out.wasDone && !errors.Is(err, ErrBusy) && !errors.Is(err, ErrMismatch)
 	if err == nil && !out.wasDone && garbled != "" {
-		out, err = r.tx.readGarbled(ctx, garbled, r.req)
+		out, err = r.tx.readGarbled(ctx, garbled, r.terms)
 	}
 	if err != nil {
 		return nil, meterIn(ctx).countRefusal(err)
@@ -146,12 +146,4 @@ func (r *onceRun) markAndWork(ctx context.Context, key string, work func() ([]by
 		return nil, err
 	}
 	return result, nil
-}
-
-func digest(request *string) string {
-	if request == nil {
-		return ""
-	}
-	body, _ := hex.DecodeString(*request)
-	return fmt.Sprintf("%x", sha256.Sum256(body))
 }

@@ -3,6 +3,7 @@
 package holdfast
 
 import (
+	"crypto/sha256"
 	"database/sql"
 	"encoding/hex"
 	"time"
@@ -25,7 +26,7 @@ type request struct {
 	Weight   *int     `json:"weight,omitempty"`
 	Keep     float64  `json:"keep,omitempty"`
 	Tries    int      `json:"tries,omitempty"`
-	Request  *string  `json:"request,omitempty"`
+	Digest   string   `json:"request_sha256,omitempty"`
 	Every    *string  `json:"every,omitempty"`
 	Zone     string   `json:"zone,omitempty"`
 	Offset   float64  `json:"offset,omitempty"`
@@ -106,14 +107,15 @@ func Lazy() Option { return func(r *request) { r.Lazy = true } }
 // Wait is an option of locks. If the lock is still busy after this time, the call returns [ErrBusy]. Wait(0) tries
 // once. By default a call waits for a lock until its context ends.
 //
-// For [Transact], [LockIn] and [OnceIn], it limits the wait for another transaction in the database too, which by
-// default is 10 s.
+// For [Transact], [LockIn] and [OnceIn], it limits the sum of the call's waits, including those for other transactions
+// in the database. The work's own time does not count. Without a limit, each wait in the database lasts at most 10 s.
 func Wait(d time.Duration) Option { return func(r *request) { r.Wait = pointer(millis(max(d, 0))) } }
 
 // TakeOverThrough gives [LockIn] a pool of the transaction's database. On MySQL, take-over needs a connection without a
 // transaction to end a silent holder. After a wait in vain, LockIn borrows one from this pool. If it ends a holder within
-// a second, it waits once more. Otherwise it returns [ErrBusy], and its request stays in the pool's queue. So a pool
-// that the waiters cannot fill is quickest. The option has no effect on PostgreSQL.
+// a second, it waits one more second. Otherwise it returns [ErrBusy], and its request stays in the pool's queue. So a
+// pool that the waiters cannot fill is quickest. One call in 64 also prunes through this pool; see [PruneGuards]. The
+// option has no effect on PostgreSQL.
 //
 // With [Gorm] or inside [Transact], take-over works without this option: the call returns ErrBusy, and a later one
 // passes. Inside a Transact with your own adapter or a wrapped pool, that needs a [Wait] that ends before the context.
@@ -153,11 +155,12 @@ func Note(text string) Option { return func(r *request) { r.Note = text } }
 func Weight(permits int) Option { return func(r *request) { r.Weight = &permits } }
 
 // Keep sets how long work stays done, for [Store.Once], [OnceIn], and [Transact] with a [Key]. After this time, a call
-// runs the work again. The default is a day, and the least is 100 ms. With [Every], a mark always outlasts its period,
-// and Keep can only make it last longer. [Store.Once] takes at most 366 days.
+// runs the work again. The least is 100 ms. By default, a database keeps a mark for ever. [Store.Once] keeps one for a
+// day, and for at most 366 days. With [Every], a mark outlasts its period, and Keep can only make it last longer.
 func Keep(d time.Duration) Option { return func(r *request) { r.Keep, r.hasKeep = millis(d), true } }
 
 // KeepForever is a [Keep] without an end, for a mark in a database: that of [OnceIn], or of [Transact] with a [Key].
+// That is the default there, except with [Every].
 func KeepForever() Option { return func(r *request) { r.Keep, r.hasKeep = foreverMillis, true } }
 
 // Interruptible tells [Store.Once] that the work may stop early and still return nil when its context ends. If the work
@@ -165,8 +168,8 @@ func KeepForever() Option { return func(r *request) { r.Keep, r.hasKeep = foreve
 // complete at just that moment runs again. Work that returns ctx.Err() when it stops early does not need this option.
 func Interruptible() Option { return func(r *request) { r.Interruptible = true } }
 
-// Key makes [Transact] commit its work only once for this key, which has 1 to 2,048 bytes. The key stays done for the
-// time of [Keep]. With [Every], the key is also the job's name in the store.
+// Key makes [Transact] commit its work only once for this key, which has 1 to 2,048 bytes. The key stays done for ever,
+// unless the call has [Keep] or [Every]. With Every, the key is also the job's name in the store.
 func Key(key string) Option { return func(r *request) { r.Key = &key } }
 
 // AsJSON makes [TransactResult], with a [Key], accept a result that JSON changes. The call stores what json.Marshal
@@ -183,9 +186,11 @@ func Retries(count int) Option { return func(r *request) { r.Retries = &count } 
 func Tries(count int) Option { return func(r *request) { r.Tries = count } }
 
 // Request binds the name of [Store.Once], or the key of [OnceIn] or [Transact], to these bytes, such as the body of an
-// HTTP request. A later caller with the same name or key but other bytes gets [ErrMismatch].
+// HTTP request. A later caller with the same name or key but other bytes gets [ErrMismatch]. The bytes may have any
+// size, because only their digest is sent and stored.
 func Request(body []byte) Option {
-	return func(r *request) { r.Request = pointer(hex.EncodeToString(body)) }
+	sum := sha256.Sum256(body)
+	return func(r *request) { r.Digest = hex.EncodeToString(sum[:]) }
 }
 
 // Every makes [Store.Once], or [Transact] with a [Key], do the work once in each period. With a cron expression such

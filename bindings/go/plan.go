@@ -9,10 +9,7 @@ import (
 )
 
 const (
-	defaultKeep = 24 * time.Hour
-	leastKeep   = 100 * time.Millisecond
-	keyMax      = 2048
-
+	leastKeep     = 100 * time.Millisecond
 	storeKeepMax  = 366 * 24 * time.Hour
 	foreverMillis = 1e14 // over 3,000 years, and the most that the schema takes
 )
@@ -25,7 +22,7 @@ type plan struct {
 	key     string   // empty if there is none
 	digest  string   // of the request; empty if there is none
 	keep    float64
-	wait    float64 // for another transaction in the database
+	limit   *waitLimit // all attempts share it
 	retries int
 	asJSON  bool
 	grants  []*Grant // those that the attempt holds
@@ -42,14 +39,14 @@ func newPlan(store *Store, names []string, options []Option) (plan, error) {
 		store:   store,
 		mutex:   mutexOptions(given),
 		key:     valueOr(given.Key, ""),
-		digest:  digest(given.Request),
-		keep:    millis(defaultKeep),
-		wait:    valueOr(given.Wait, millis(databaseWait)),
+		digest:  given.Digest,
+		keep:    foreverMillis,
+		limit:   newWaitLimit(given.Wait),
 		retries: valueOr(given.Retries, 0),
 		asJSON:  given.AsJSON,
 	}
 	p.mutex.Op, p.mutex.Names = "mutex", slices.Clone(names)
-	if given.hasKeep {
+	if given.hasKeep || given.Every != nil {
 		p.keep = given.Keep
 	}
 	if given.Every != nil {
@@ -89,7 +86,7 @@ func checkPlan(store *Store, r request) error {
 		return fail("HF_EINVALID", "Tries, Weight, Interruptible, Watchdog and RequireShared do not apply to Transact")
 	case r.TakeOverThrough != nil:
 		return fail("HF_EINVALID", "TakeOverThrough applies only to LockIn")
-	case r.Key == nil && (r.Request != nil || r.hasKeep || r.Every != nil || r.AsJSON):
+	case r.Key == nil && (r.Digest != "" || r.hasKeep || r.Every != nil || r.AsJSON):
 		return fail("HF_EINVALID", "Request, Keep, Every and AsJSON need a Key")
 	case r.Every == nil && (r.Zone != "" || r.Offset != 0 || r.Period != nil):
 		return fail("HF_EINVALID", "Zone, Offset and Period need Every")
@@ -101,17 +98,13 @@ func checkPlan(store *Store, r request) error {
 		return fail("HF_EINVALID", "Keep must be at least %v", leastKeep)
 	case r.Retries != nil && *r.Retries < 0:
 		return fail("HF_EINVALID", "Retries must not be negative")
-	case r.Key != nil:
-		return checkKey(*r.Key)
 	}
-	return nil
-}
-
-func checkKey(key string) error {
-	if len(key) == 0 || len(key) > keyMax {
-		return fail("HF_EINVALID", "a key must have 1 to %d bytes, but this one has %d", keyMax, len(key))
+	if r.Key != nil {
+		if err := checkKey(*r.Key); err != nil {
+			return err
+		}
 	}
-	return nil
+	return checkStoreNames(r.Names)
 }
 
 // names returns the names of all grants.

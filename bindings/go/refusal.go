@@ -25,8 +25,8 @@ var rolledBack = regexp.MustCompile(`commit unexpectedly resulted in rollback|op
 
 const nameInUse = "; another transaction uses this name, and is slow or frozen"
 
-const takeOverHint = "; if take-over is off, holdfast_take_over() lets the next holder of a lock end it; " +
-	"if it is on, lock a name beside each key, or end that transaction by hand: see docs/operation/take-over.md"
+const takeOverHint = "; if that transaction is stuck, end it by hand, or let holdfast_take_over() end the silent " +
+	"holders of transaction locks: see docs/operation/take-over.md"
 
 // refusals gives the code for an error of one of Holdfast's own statements. The first pattern that matches counts.
 // It is matched against codeAndText. Servers translate their messages, so the only words in a pattern are Holdfast's

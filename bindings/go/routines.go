@@ -20,6 +20,8 @@ type routines interface {
 	close(ctx context.Context, stored []byte) (ending, error)
 	// abandon comes before a rollback.
 	abandon(ctx context.Context)
+	// afterCommit follows a commit of work that has succeeded.
+	afterCommit(ctx context.Context)
 }
 
 func newRoutines(dialect Dialect, s scope, session Session) routines {
@@ -32,7 +34,7 @@ func newRoutines(dialect Dialect, s scope, session Session) routines {
 // openingArguments returns the arguments that holdfast_open and holdfast_begin share.
 func (s scope) openingArguments(p plan) string {
 	return fmt.Sprintf("'%s', '%s', '%s', '%s', %d, %d", s.nonce,
-		orNone(strings.Join(p.stamps(), ",")), s.hexKey(), orNone(p.digest), int64(p.keep), int64(p.wait))
+		orNone(strings.Join(p.stamps(), ",")), s.hexKey(), orNone(p.digest), int64(p.keep), p.limit.inDatabase())
 }
 
 // translateRoutine is translate for the statements of Transact. It also explains a transaction that the work has

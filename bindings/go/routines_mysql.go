@@ -61,13 +61,16 @@ func (r *mysqlRoutines) readAnswer(ctx context.Context) (outcome, error) {
 	if err != nil {
 		return outcome{}, translateRoutine(ctx, err)
 	}
-	return r.readOpening(ctx, answer)
+	return r.readOpening(answer)
 }
 
 func (r *mysqlRoutines) close(ctx context.Context, stored []byte) (ending, error) {
 	const shortestCall = len("CALL holdfast_end('', '', true)")
 	if err := checkPacket(ctx, r.session, shortestCall+len(r.nonce)+2*len(stored)); err != nil {
 		return ending{}, err
+	}
+	if r.pool == nil && isSweepDue() {
+		r.looks.Store("", look{})
 	}
 	if r.isPlain {
 		return ending{commit: func(ctx context.Context) error { return r.closeAndCommit(ctx, stored) }}, nil
@@ -111,6 +114,13 @@ func (r *mysqlRoutines) abandon(ctx context.Context) {
 		revokeOrClose(func(statement string) error { return r.session.Exec(ctx, statement) })
 	}
 	r.runLooks(ctx, r.session)
+}
+
+// afterCommit sweeps in the background, so that the locks need not wait. Without a pool, close has left it to confirm.
+func (r *mysqlRoutines) afterCommit(ctx context.Context) {
+	if r.pool != nil && isSweepDue() {
+		look{}.queueIn(ctx, r.pool)
+	}
 }
 
 func (r *mysqlRoutines) call(ctx context.Context, routine string) error {

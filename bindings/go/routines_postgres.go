@@ -19,7 +19,7 @@ func (r postgresRoutines) open(ctx context.Context, p plan) (outcome, error) {
 	if err != nil {
 		return outcome{}, translateRoutine(ctx, err)
 	}
-	return r.readOpening(ctx, answer)
+	return r.readOpening(answer)
 }
 
 func (r postgresRoutines) close(ctx context.Context, stored []byte) (ending, error) {
@@ -38,6 +38,9 @@ func (r postgresRoutines) close(ctx context.Context, stored []byte) (ending, err
 
 // abandon has nothing to do, because a rollback undoes all that the routines have set.
 func (postgresRoutines) abandon(context.Context) {}
+
+// afterCommit has nothing to do, because the schema prunes by itself.
+func (postgresRoutines) afterCommit(context.Context) {}
 
 type transactionID uint64
 

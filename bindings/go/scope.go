@@ -3,12 +3,9 @@
 package holdfast
 
 import (
-	"context"
 	"crypto/rand"
 	"encoding/hex"
-	"log/slog"
 	"strings"
-	"sync"
 )
 
 // A scope is the part of a transaction between the routine that opens it and the routine that closes it.
@@ -29,7 +26,7 @@ func (s scope) prefix() string { return "hf1:" + s.nonce + ":" }
 func (s scope) hexKey() string { return hexOrNone([]byte(s.key)) }
 
 // readOpening interprets the answer to an opening. Unless the outcome wasDone, the work and the close must follow.
-func (s scope) readOpening(ctx context.Context, answer string) (outcome, error) {
+func (s scope) readOpening(answer string) (outcome, error) {
 	state, isOurs := strings.CutPrefix(answer, s.prefix())
 	if !isOurs {
 		return outcome{}, errUnknownAnswer(answer)
@@ -40,11 +37,10 @@ func (s scope) readOpening(ctx context.Context, answer string) (outcome, error) 
 	case "mismatch":
 		return outcome{}, errMismatch(s.key)
 	case "bare":
-		warnOfBareMark(ctx, s.key)
 		return outcome{stored: emptyResult(), wasDone: true}, nil
 	case "unfinished":
-		return outcome{}, fail("HF_ETRANSACTION", "the work of %q has committed halfway; "+
-			"check its effects, and then delete its row in holdfast_done", s.key)
+		return outcome{}, fail("HF_ETRANSACTION", "the work of %s has committed halfway; "+
+			"check its effects, and then delete its row in holdfast_done", quote(s.key))
 	}
 	digits, isDone := strings.CutPrefix(state, "done:")
 	stored, err := hex.DecodeString(digits)
@@ -52,15 +48,6 @@ func (s scope) readOpening(ctx context.Context, answer string) (outcome, error) 
 		return outcome{}, errUnknownAnswer(state)
 	}
 	return outcome{stored: stored, wasDone: true}, nil
-}
-
-var bareMarkWarning sync.Once
-
-func warnOfBareMark(ctx context.Context, key string) {
-	bareMarkWarning.Do(func() {
-		slog.WarnContext(ctx, "holdfast: a mark without a result counts as done; if a client of 0.5.0 or earlier "+
-			"wrote it, check that its work did not commit halfway", "key", key)
-	})
 }
 
 func hexOrNone(argument []byte) string { return orNone(hex.EncodeToString(argument)) }
@@ -73,7 +60,7 @@ func orNone(argument string) string {
 }
 
 func errMismatch(key string) error {
-	return fail("HF_MISMATCH", "%q was done for another request; use a new key", key)
+	return fail("HF_MISMATCH", "%s was done for another request; use a new key", quote(key))
 }
 
 func errUnknownAnswer(answer string) error {

@@ -29,7 +29,7 @@ func takeOverIn(err error) string {
 // timeoutWithTakeOver matches the number and the SQLSTATE. Before version 1.7, the driver shows no SQLSTATE.
 var timeoutWithTakeOver = regexp.MustCompile(`Error 1205( \(45205\))?:`)
 
-// asksToEndSilent reports whether a guard or a lock on MySQL has waited in vain while take-over is on.
+// asksToEndSilent reports whether a guard or a lock on MySQL has waited in vain for a holder that take-over may end.
 func asksToEndSilent(err error) bool {
 	return errors.Is(err, ErrBusy) && timeoutWithTakeOver.MatchString(err.Error())
 }

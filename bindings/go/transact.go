@@ -32,8 +32,8 @@ import (
 // has not happened.
 //
 // The options are:
-//   - [Wait], which limits the wait for the locks (by default there is no limit), and also each wait for another
-//     transaction in the database (by default 10 s)
+//   - [Wait], which limits the sum of all waits: for the locks, in the database, and over retries. Without it, the wait
+//     for the locks has no limit, and each wait for another transaction in the database lasts at most 10 s
 //   - [Fair], [Lease], [Unattended], [MaxHold], [MinHold] and [Note], as for [Store.Lock]
 //   - [Key], and with it [Request] and [Keep]
 //   - [Every], and with it [Zone], [Offset] and [Period], to do the key's work once in each period; this needs a store
@@ -147,17 +147,17 @@ func transact[T any](ctx context.Context, p plan, db Database[T], work storedWor
 		if outcomeOfAttempt(out, err) == transactionsStale {
 			m.countAttempt(out, err)
 		}
-		if pause(ctx, retries) != nil {
+		if sleep(ctx, p.limit.shorten(randomPause(retries))) != nil {
 			return outcome{}, fmt.Errorf("%w before a retry: %w", ctx.Err(), err)
 		}
 		m.count(transactionsRetried)
 	}
 }
 
-// pause waits for a random time, so that rivals do not meet again. Its limit doubles from 10 ms to 320 ms.
-func pause(ctx context.Context, earlierPauses int) error {
+// randomPause keeps rivals from meeting again. Its limit doubles from 10 ms to 320 ms.
+func randomPause(earlierPauses int) time.Duration {
 	limit := 10 * time.Millisecond << min(earlierPauses, 5)
-	return sleep(ctx, time.Duration(rand.Int63n(int64(limit))))
+	return time.Duration(rand.Int63n(int64(limit)))
 }
 
 func sleep(ctx context.Context, d time.Duration) error {
@@ -171,11 +171,15 @@ func sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
+func (p plan) acquire(ctx context.Context, req request) reply {
+	req.Wait = p.limit.left()
+	return p.store.acquire(ctx, req)
+}
+
 // runInPeriod takes the store's lock of a periodic job around runLocked. The database's mark decides whether the
 // period is done. The store gets a copy, which spares later callers the locks and shows in "holdfast jobs".
 func runInPeriod[T any](ctx context.Context, p plan, db Database[T], work storedWork[T]) (outcome, error) {
-	began := time.Now()
-	r := p.store.acquire(ctx, *p.once)
+	r := p.acquire(ctx, *p.once)
 	if r.Status == "HF_DONE" {
 		return confirmPeriod(ctx, p, db, r)
 	}
@@ -184,7 +188,6 @@ func runInPeriod[T any](ctx context.Context, p plan, db Database[T], work stored
 	}
 	defer r.grant.Unlock()
 	p.key, p.keep, p.grants = r.Key, p.keepInPeriod(r), []*Grant{r.grant}
-	p.mutex.spend(time.Since(began))
 	out, err := runLocked(ctx, p, db, work)
 	if err == nil {
 		// If this fails, the next caller finds the database's mark and completes the store's.
@@ -194,7 +197,7 @@ func runInPeriod[T any](ctx context.Context, p plan, db Database[T], work stored
 }
 
 // confirmPeriod asks the database about a period that the store has as done, since the store's mark may stem from
-// another database or a plain Once. If the period is over, the reply has no key to ask for.
+// another database or a plain Once. The reply has no key to ask for if the database may have forgotten the period.
 func confirmPeriod[T any](ctx context.Context, p plan, db Database[T], done reply) (outcome, error) {
 	if done.Key == "" {
 		stored, err := done.storedResult()
@@ -203,16 +206,16 @@ func confirmPeriod[T any](ctx context.Context, p plan, db Database[T], done repl
 	job := p.key
 	p.key, p.keep = done.Key, done.Keep
 	return runTransaction(ctx, p, db, func(context.Context, T) ([]byte, error) {
-		return nil, fail("HF_MISMATCH", "the store has this period of %q as done, but this database has no mark of "+
+		return nil, fail("HF_MISMATCH", "the store has this period of %s as done, but this database has no mark of "+
 			"it; give each database and each plain Once its own key. After a restore of the database, "+
-			"'holdfast break %s' lets the period run again", job, job)
+			"'holdfast break' with that name lets the period run again", quote(job))
 	})
 }
 
 // runLocked holds the locks of the names from before the transaction begins until it has ended.
 func runLocked[T any](ctx context.Context, p plan, db Database[T], work storedWork[T]) (outcome, error) {
 	if len(p.mutex.Names) > 0 {
-		r := p.store.acquire(ctx, p.mutex)
+		r := p.acquire(ctx, p.mutex)
 		if r.err != nil {
 			return outcome{wasBusy: outcomeOfWait(r.err) == acquiresBusy}, r.err
 		}

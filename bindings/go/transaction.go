@@ -36,6 +36,9 @@ func runTransaction[T any](ctx context.Context, p plan, db Database[T], work sto
 		if hasWorked || !errors.Is(err, ErrRetry) || conflicts == reopenings {
 			return out, err
 		}
+		if takeOverIn(err) != "" {
+			p.limit.allowForTakeOver()
+		}
 		meterOf(p.store).count(transactionsRetried)
 	}
 }
@@ -66,7 +69,10 @@ func tryTransaction[T any](ctx context.Context, p plan, db Database[T], work sto
 	if err != nil {
 		return outcome{}, t.noteEnded(ctx, err)
 	}
-	return out, t.commit(ctx, ending)
+	if err = t.commit(ctx, ending); err == nil {
+		t.afterCommit(ctx)
+	}
+	return out, err
 }
 
 func begin[T any](ctx context.Context, p plan, db Database[T]) (*transaction[T], error) {
@@ -116,6 +122,7 @@ func (t *transaction[T]) runWork(ctx context.Context, work storedWork[T]) (store
 		})
 	}
 	began := time.Now()
+	defer t.plan.limit.excludeWork(began)
 	if t.db.wrapWork != nil {
 		err = t.db.wrapWork(ctx, t.tx, call)
 	} else {

@@ -45,7 +45,7 @@ test('callers count while they wait, and then by their outcome', async (t) => {
   await expectLines(store, 'held 1', 'waiting 40', 'prefix_waiting{prefix="stock"} 40');
   await store.tryLock('cart/1');
   await assert.rejects(store.lock('cart/1', { signal: AbortSignal.timeout(1) }), { name: 'TimeoutError' });
-  await assert.rejects(store.lock(7), { code: 'HF_EINVALID' });
+  await assert.rejects(store.lock('a', { lease: 1 }), { code: 'HF_EINVALID' });
   await Promise.all([grant.release(), grant.release(), ...crowd]);
   await expectLines(
     store,

@@ -4,7 +4,6 @@ package databases
 
 import (
 	"context"
-	"database/sql"
 	"fmt"
 
 	"gorm.io/gorm"
@@ -34,15 +33,15 @@ func Credit(ctx context.Context, tx *gorm.DB, id string, cents int) error {
 
 // CreditOnce combines that transaction lock with an idempotency key. It needs no store.
 func CreditOnce(ctx context.Context, orm *gorm.DB, order, id string, cents int) error {
-	db := holdfast.FromGorm(orm, &sql.TxOptions{Isolation: sql.LevelReadCommitted})
+	db := holdfast.FromGorm(orm)
 	work := func(ctx context.Context, tx *gorm.DB) error { return Credit(ctx, tx, id, cents) }
 	return holdfast.Transact(ctx, nil, db, nil, work, holdfast.Retries(3),
-		holdfast.Key("credit:"+order), holdfast.Request(fmt.Appendf(nil, "%s %d", id, cents)), holdfast.KeepForever())
+		holdfast.Key("credit:"+order), holdfast.Request(fmt.Appendf(nil, "%s %d", id, cents)))
 }
 
 // Refund refunds an order once, in a guarded transaction under a store's lock.
 func Refund(ctx context.Context, store *holdfast.Store, orm *gorm.DB, order, id string, cents int) error {
-	db := holdfast.FromGorm(orm, &sql.TxOptions{Isolation: sql.LevelReadCommitted})
+	db := holdfast.FromGorm(orm)
 	return holdfast.Transact(ctx, store, db, []string{"account:" + id}, func(_ context.Context, tx *gorm.DB) error {
 		customer := Account{ID: id}
 		if err := tx.Take(&customer).Error; err != nil {
@@ -50,7 +49,7 @@ func Refund(ctx context.Context, store *holdfast.Store, orm *gorm.DB, order, id 
 		}
 		customer.Balance += cents
 		return tx.Save(&customer).Error
-	}, holdfast.Key("refund:"+order), holdfast.Request(fmt.Appendf(nil, "%s %d", id, cents)), holdfast.KeepForever())
+	}, holdfast.Key("refund:"+order), holdfast.Request(fmt.Appendf(nil, "%s %d", id, cents)))
 }
 
 // A Voucher has a column whose type AutoMigrate sets again at each start.
@@ -73,7 +72,7 @@ func Migrate(orm *gorm.DB) error {
 		if err := tx.AutoMigrate(&Voucher{}); err != nil {
 			return err
 		}
-		return tx.Exec(`SELECT holdfast_protect_bound('vouchers', $$'voucher:' || ROW.id$$,
+		return tx.Exec(`SELECT holdfast_protect('vouchers', $$'voucher:' || ROW.id$$,
 			operations => '{update}', columns => '{balance}')`).Error
 	})
 }

@@ -27,5 +27,5 @@ func Charge(ctx context.Context, pool *pgxpool.Pool, order, id string, cents int
 		return receipt, err
 	}
 	return holdfast.TransactResult(ctx, nil, holdfast.FromPgx(pool), nil, work,
-		holdfast.Key("order:"+order), holdfast.Request(fmt.Appendf(nil, "%s %d", id, cents)), holdfast.KeepForever())
+		holdfast.Key("order:"+order), holdfast.Request(fmt.Appendf(nil, "%s %d", id, cents)))
 }

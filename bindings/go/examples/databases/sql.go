@@ -47,8 +47,7 @@ func Deposit(ctx context.Context, store *holdfast.Store, pool *sql.DB, payment, 
 	}
 	db := holdfast.FromSQL(pool, holdfast.PostgresDialect)
 	return holdfast.Transact(ctx, store, db, []string{"account:" + id}, work,
-		holdfast.Key("payment:"+payment), holdfast.Request(fmt.Appendf(nil, "%s %d", id, cents)),
-		holdfast.KeepForever(), holdfast.Wait(3*time.Second), holdfast.Retries(2))
+		holdfast.Key("payment:"+payment), holdfast.Wait(3*time.Second))
 }
 
 // PayBonus joins a transaction that other code has begun, with a store's lock and an idempotency key. The caller takes

@@ -185,7 +185,7 @@ func TestLockInRefusesASnapshotThatHasMissedAHolder(t *testing.T) {
 		tx := t.begin(t.judge, &sql.TxOptions{Isolation: sql.LevelRepeatableRead})
 		t.expect(tx.QueryRow("SELECT COUNT(*) FROM account").Scan(new(int)), nil)
 		t.expect(t.hold(t.name).Commit(), nil)
-		t.expectWith(t.lock(tx, t.name), holdfast.ErrRetry, "READ COMMITTED")
+		t.expectWith(t.lock(tx, t.name), holdfast.ErrRetry, "snapshot")
 	})
 }
 

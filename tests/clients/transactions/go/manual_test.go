@@ -45,7 +45,6 @@ func TestTheManualsExampleForSQL(t *testing.T) {
 		t.expect(together(4, func(i int) error {
 			return databases.Deposit(ctx, t.store, t.judge, fmt.Sprint(t.name, ":", i%2), t.name, 10)
 		}), nil)
-		t.expect(databases.Deposit(ctx, t.store, t.judge, t.name+":0", t.name, 11), holdfast.ErrMismatch)
 		t.expectBalance(20)
 	})
 }

@@ -12,13 +12,15 @@ import (
 
 func TestAMarkIsKeptForever(t *testing.T) {
 	forEachServer(t, func(t trial) {
-		for _, period := range [][]holdfast.Option{nil, {holdfast.Every("year")}} {
-			options := append(period, holdfast.Key(t.name), holdfast.KeepForever())
+		for _, period := range [][]holdfast.Option{
+			nil, {holdfast.Every("year"), holdfast.KeepForever()}, {holdfast.Every("day")},
+		} {
+			options := append(period, holdfast.Key(t.name))
 			t.expect(holdfast.Transact(ctx, t.store, t.database(), nil, nothing[*sql.Tx], options...), nil)
 		}
 		tx := t.begin(t.judge, nil)
 		work := func() ([]byte, error) { return nil, nil }
-		must(holdfast.OnceIn(ctx, t.server.adaptTx(tx), t.name+"-joined", work, holdfast.KeepForever()))
+		must(holdfast.OnceIn(ctx, t.server.adaptTx(tx), t.name+"-joined", work))
 		t.expect(tx.Commit(), nil)
 		const lasting = "SELECT count(*) FROM holdfast_done WHERE expires_at > '5000-01-01'"
 		t.expectNumber(lasting+" AND name LIKE '"+t.name+"%'", 3)

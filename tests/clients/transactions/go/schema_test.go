@@ -115,14 +115,13 @@ func TestACommitWithoutItsConfirmingRoutineAsksForTheInstaller(t *testing.T) {
 	})
 }
 
-func TestAGuardWithoutTheRoutineOfTakeOverAsksForTheInstaller(t *testing.T) {
+func TestAGuardWithoutTheRoutineOfTakeOverIsBusy(t *testing.T) {
 	onMySQL(t, func(t trial) {
 		t = t.withOwnSchema()
-		t.run("CALL holdfast_take_over(1)")
 		t.run("DROP PROCEDURE holdfast_end_silent")
 		t.hold(t.name)
 		err := must(t.store.Lock(ctx, t.name)).Guard(ctx, holdfast.MySQL(t.begin(t.judge, nil)))
-		t.expectWith(err, holdfast.ErrTransaction, "InstallGuards")
+		t.expect(err, holdfast.ErrBusy)
 	})
 }
 

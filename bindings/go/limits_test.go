@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: MIT
+
+package holdfast
+
+import (
+	"bytes"
+	"context"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestARequestMayHaveAnySize(t *testing.T) {
+	s := openAt(t, "memory:")
+	body, runs := bytes.Repeat([]byte("x"), 5e6), 0
+	work := func(context.Context, *Grant) ([]byte, error) { runs++; return nil, nil }
+	must(s.Once(ctx, "hook", work, Request(body)))
+	must(s.Once(ctx, "hook", work, Request(body)))
+	expect(t, errOf(s.Once(ctx, "hook", work, Request(body[1:]))), ErrMismatch)
+	if runs != 1 {
+		t.Fatalf("the work has run %d times", runs)
+	}
+
+	isDigest := func(feature string) bool { return feature == "request_sha256" }
+	s.agent.greeting.Features = slices.DeleteFunc(s.agent.greeting.Features, isDigest)
+	expect(t, errOf(s.Once(ctx, "old agent", work, Request(body))), ErrAgent)
+	must(s.Once(ctx, "old agent", work))
+}
+
+func TestOversizeNamesAreRefusedBeforeTheStoreIsAsked(t *testing.T) {
+	s := openAt(t, "memory:")
+	s.Close()
+	for _, names := range [][]string{{strings.Repeat("\xff", 2e6)}, {strings.Repeat("x", nameMax+1)},
+		strings.Split(strings.Repeat("x", namesMax+1), "")} {
+		for _, err := range []error{s.acquire(ctx, request{Names: names}).err, errOf(newPlan(s, names, nil))} {
+			if expect(t, err, ErrInvalid); len(err.Error()) > 600 {
+				t.Errorf("the error has %d bytes", len(err.Error()))
+			}
+		}
+	}
+}
+
+func TestALimitCountsWaitsButNoWork(t *testing.T) {
+	anHourAgo := time.Now().Add(-time.Hour)
+	spent, worked := waitLimit{pointer(60_000.0), anHourAgo}, waitLimit{pointer(60_000.0), anHourAgo}
+	worked.excludeWork(anHourAgo)
+	if spent.inDatabase() != 0 || spent.shorten(time.Second) != 0 || worked.inDatabase() == 0 {
+		t.Fatalf("%d ms are left after waits, and %d ms after work", spent.inDatabase(), worked.inDatabase())
+	}
+	if spent.allowForTakeOver(); *spent.wait != 1000 {
+		t.Fatalf("a take-over leaves %v ms", *spent.wait)
+	}
+}
