@@ -93,7 +93,6 @@ def test_node_example_deposits_a_payment_once(database, name):
                               timeout=PATIENCE).stdout
 
     assert [deposit(payment, 10) for payment in "aba"] == [f"{{ balance: {total} }}\n" for total in (110, 120, 110)]
-    assert "HF_MISMATCH" in deposit("a", 50)
     assert db.value(f"SELECT balance FROM account WHERE id = '{name}'") == 120
 
 

@@ -17,5 +17,5 @@ async function sendInvoices({ signal, period }) {
   return `3 invoices for ${period}`;
 }
 
-const options = { every: '0 3 * * *', zone: 'UTC', interrupt: stopping.signal };
+const options = { every: '0 3 * * *', zone: 'UTC', signal: stopping.signal };
 console.log(await store.once('invoices', sendInvoices, options));

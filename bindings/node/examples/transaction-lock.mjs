@@ -15,7 +15,7 @@ function book(db, room, day, guest) {
 
 const pool = new pg.Pool({ connectionString: process.env.DATABASE_URL });
 pool.on('error', console.error); // or pg ends the process when the database closes an idle connection
-await installGuards(pool, { takeOver: 30_000 }); // when you deploy
+await installGuards(pool); // when you deploy
 
 async function handleRequest(guest) {
   const db = await pool.connect();

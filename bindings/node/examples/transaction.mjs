@@ -17,8 +17,7 @@ function deposit(payment, id, cents) {
     await db.query('UPDATE account SET balance = $1 WHERE id = $2', [balance, id]);
     return { balance };
   }
-  const options = { key: `payment:${payment}`, request: `${id} ${cents}`, keep: Infinity, wait: 3000, retries: 2 };
-  return store.transaction(`account:${id}`, pool, work, options);
+  return store.transaction(`account:${id}`, pool, work, { key: `payment:${payment}`, wait: 3000 });
 }
 
 const [payment, id, cents] = process.argv.slice(2);

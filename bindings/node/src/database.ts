@@ -2,20 +2,23 @@
 /** The guard and once, in a transaction that the application has begun and will commit. */
 import { checkJsonOption, type JsonOption, type Result } from './as-json';
 import { HoldfastError } from './error';
+import { DEFAULT_WAIT, Limit } from './limit';
 import { noteGuard } from './lock-in/mysql';
 import { watchPermissions } from './lock-in/permission';
 import { countRefusal } from './metrics/outcomes';
 import { watchTakeOvers, type Waiter } from './metrics/take-overs';
+import { checkKey } from './names';
 import { decodeResult, encodeLoosely } from './result';
-import { checkSignal } from './signals';
+import { checkSignal, refuseAbortedWork } from './signals';
+import { endSilentLater, sweepSometimes } from './sql/chores';
 import { surviveEnd } from './sql/connection';
-import { checkKey, DEFAULT_WAIT, digestOf, finiteKeep, KEEP_MAX, wholeWait, type Mark } from './sql/mark';
+import { digestOf, finiteKeep, KEEP_MAX, type Mark } from './sql/mark';
 import { OnceScope } from './sql/once-scope';
 import { runPart, undo } from './sql/part';
 import { transactionOf } from './sql/recognise';
-import { refusesSavepoints } from './sql/refusals';
+import { hasSqlState, refusesSavepoints } from './sql/refusals';
 import { Scope } from './sql/scope';
-import type { Session } from './sql/session';
+import { refuseResultCache, type Session } from './sql/session';
 import { run } from './sql/statements';
 import { meterAtHand } from './transaction/context';
 
@@ -26,7 +29,7 @@ export interface Connection {
 
 /** The options of `onceIn()`. Times are in milliseconds. */
 export interface OnceInOptions {
-  /** How long the work stays done, or `Infinity`. After this time, a call runs it again. The default is a day. */
+  /** How long the work stays done. After this time, a call runs it again. By default it stays done for ever. */
   keep?: number;
   /**
    * Binds the key to this content, such as the body of an HTTP request. A later caller with the same key but other
@@ -42,14 +45,14 @@ export interface OnceInOptions {
    * The signal at which the work stops early, such as `Grant.signal`. Work that returns after the abort may be
    * incomplete, so its statements are rolled back, and the call rejects with the signal's reason.
    */
-  interrupt?: AbortSignal;
+  signal?: AbortSignal;
 }
 
 type Options = OnceInOptions & JsonOption;
 
 interface Terms {
   mark: Mark;
-  wait: number;
+  limit: Limit;
 }
 
 const inOnce = new WeakSet<object>();
@@ -57,11 +60,14 @@ const inOnce = new WeakSet<object>();
 export async function guard(transaction: object, stamps: string[], waiter: Waiter): Promise<void> {
   const session = transactionOf(transaction);
   checkStamps(stamps);
+  refuseResultCache(session);
   const stopWatching = watchTakeOvers(session, waiter);
   surviveEnd(session);
   try {
     await (session.kind === 'driver' ? join(session, stamps) : guardInScope(session, stamps));
+    await sweepSometimes(session);
   } catch (error) {
+    if (hasSqlState(error, '45205')) await endSilentLater(session, stamps, waiter);
     countRefusal(waiter.meter, error);
     throw error;
   } finally {
@@ -70,7 +76,7 @@ export async function guard(transaction: object, stamps: string[], waiter: Waite
 }
 
 async function guardInScope(session: Session, stamps: string[]): Promise<void> {
-  const scope = new Scope(session, { stamps, wait: DEFAULT_WAIT });
+  const scope = new Scope(session, { stamps, limit: new Limit() });
   await runPart(session, scope, () => scope.close()).catch((error) => {
     if (!refusesSavepoints(error)) throw error;
     return joinOnMysql(session, stamps);
@@ -119,7 +125,8 @@ async function joinOnMysql(session: Session, stamps: string[]): Promise<void> {
  * @param transaction a connection of pg, mysql2 or mariadb after BEGIN, the transaction of a library that Holdfast
  *   knows, or one from `adapt()`. It runs one `onceIn()` at a time, and nothing beside it
  * @param key 1 to 2,048 bytes in UTF-8
- * @returns the result of the one run: bytes or a JSON value. A `Date` comes back as text
+ * @returns the result of the one run: bytes or a JSON value. A `Date` comes back as text. A result that JSON would
+ *   change, as it changes NaN to null, needs the option `json`
  * @throws HoldfastError `HF_BUSY` if the wait ends first, `HF_MISMATCH` for another request, and `HF_RESULT_LOST` for a
  *   result that cannot be stored or read. After `HF_RETRY`, `HF_EUNREACHABLE` or `HF_ETRANSACTION`, roll the whole
  *   transaction back: it may be lost, as after a deadlock on MySQL. The work's error is the `cause` then
@@ -145,6 +152,7 @@ export async function onceIn(
   surviveEnd(session);
   try {
     await session.flush?.(); // earlier writes must not be rolled back with the work
+    await sweepSometimes(session);
     return await runOnce(session, terms, work, options);
   } finally {
     inOnce.delete(session.identity);
@@ -153,13 +161,13 @@ export async function onceIn(
 
 async function runOnce(
   session: Session,
-  { mark, wait }: Terms,
+  { mark, limit }: Terms,
   work: () => unknown,
   options: Options,
 ): Promise<unknown> {
   const meter = meterAtHand();
   const stopWatching = watchTakeOvers(session, { meter, names: [mark.key] });
-  const scope = new OnceScope(session, mark, wait);
+  const scope = new OnceScope(session, mark, limit);
   let hasOpened = false;
   try {
     return await runPart(session, scope, async (earlier) => {
@@ -177,12 +185,12 @@ async function runOnce(
 }
 
 async function workAndClose(session: Session, scope: Scope, work: () => unknown, options: Options): Promise<unknown> {
-  options.interrupt?.throwIfAborted();
+  options.signal?.throwIfAborted();
   const endPermissions = watchPermissions(session);
   try {
     const value = await work();
     await session.flush?.();
-    options.interrupt?.throwIfAborted();
+    refuseAbortedWork(options.signal);
     const stored = encodeLoosely(value, options.json);
     const result = decodeResult(stored);
     await scope.close(stored);
@@ -195,19 +203,17 @@ async function workAndClose(session: Session, scope: Scope, work: () => unknown,
 }
 
 function termsOf(key: string, options: Options): Terms {
-  const { request, keep: givenKeep, wait = DEFAULT_WAIT, interrupt, json, ...others } = options;
+  const { request, keep: givenKeep, wait, json } = options;
   const keep = finiteKeep(givenKeep);
   checkJsonOption(json);
-  checkSignal('interrupt', interrupt);
-  if (Object.keys(others).length > 0 || !Number.isFinite(keep + wait)) {
-    throw new HoldfastError(
-      'HF_EINVALID',
-      'onceIn() has only the options request, interrupt, json, a number as keep, and a finite wait',
-    );
+  checkSignal(options);
+  if (!Object.keys(options).every((name) => ['request', 'keep', 'wait', 'signal', 'json'].includes(name))) {
+    throw new HoldfastError('HF_EINVALID', 'onceIn() has only the options request, keep, wait, signal and json');
   }
-  if (keep <= 0 || keep > KEEP_MAX)
+  if (!Number.isFinite(keep) || keep <= 0 || keep > KEEP_MAX) {
     throw new HoldfastError('HF_EINVALID', 'keep must be from 1 to 10^14 ms, or Infinity');
+  }
   if (typeof key !== 'string') throw new TypeError('the key must be a string');
   checkKey(key);
-  return { mark: { key, digest: digestOf(request), keep: Math.ceil(keep) }, wait: wholeWait(wait) };
+  return { mark: { key, digest: digestOf(request), keep: Math.ceil(keep) }, limit: new Limit(wait) };
 }

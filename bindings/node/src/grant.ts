@@ -3,10 +3,11 @@ import type { Agent } from './agent';
 import { guard } from './database';
 import { monotonicNow, type Lease } from './lease';
 import { withoutStore, type Meter } from './metrics/meter';
+import { listNames } from './names';
 import type { LockOptions } from './options';
 import { errorOf, failure, periodMarkOf, type PeriodMark, type Reply } from './protocol';
 import { onAbort } from './signals';
-import { listNames, warnSparingly } from './warning';
+import { warnSparingly } from './warning';
 
 const RELEASED_BEFORE = failure('HF_NOT_OWNER', 'the grant was released before');
 const LOST_BEFORE_RELEASE = failure('HF_LOST', 'the lock was lost before its release');
@@ -27,6 +28,8 @@ export class Grant {
   readonly hasTimeLimit: boolean;
   /** @internal A leader reports its losses itself. */
   warnsOfLoss = true;
+  /** @internal Only work that has taken the signal can have stopped at it. */
+  isWatched = false;
 
   readonly #agent: Agent;
   readonly #reply: Reply;
@@ -49,7 +52,7 @@ export class Grant {
   }
 
   /** @internal Makes the grant the caller's, unless it has ended on its way. Only then does it count. */
-  deliver(meter: Meter, interrupt: AbortSignal | undefined): boolean {
+  deliver(meter: Meter, signal: AbortSignal | undefined): boolean {
     if (this.hasEnded) return false;
     const lease = this.#lease;
     this.#meter = meter;
@@ -61,7 +64,7 @@ export class Grant {
       meter.add('held', -1);
       if (how === 'lost') this.#reportLoss();
     };
-    unsubscribe = onAbort(interrupt, (reason) => lease.interrupt(reason));
+    unsubscribe = onAbort(signal, (reason) => lease.interrupt(reason));
     return true;
   }
 
@@ -92,9 +95,10 @@ export class Grant {
 
   /**
    * Aborts when the work should stop. Its `reason` is a `HoldfastError` with `HF_LOST` at a loss, and one with
-   * `HF_RELEASED` at a normal release. If the option `interrupt` aborts first, it has the reason of that signal.
+   * `HF_RELEASED` at a normal release. If the option `signal` aborts first, it has the reason of that signal.
    */
   get signal(): AbortSignal {
+    this.isWatched = true;
     return this.#lease.signal;
   }
 
@@ -132,7 +136,8 @@ export class Grant {
   /**
    * For an open transaction, which other code has begun: makes the database refuse earlier holders of this lock. Call
    * it before the transaction reads what the lock protects, and release after the commit. It waits at most 10 s for an
-   * earlier holder's transaction. The database needs `installGuards()`.
+   * earlier holder's transaction. If that holder is silent on MySQL, take-over ends it after your rollback, so that the
+   * next try passes. That does not work with Prisma, Kysely or `adapt()`. The database needs `installGuards()`.
    *
    * The guard ends with its transaction. This call cannot notice if the work ends that transaction early, for example
    * by beginning an ORM's transaction on the same connection. `Store.transaction()` notices that mistake, so prefer it

@@ -4,11 +4,12 @@ import { withCauses } from './causes';
 import { hasCode, HoldfastError } from './error';
 import type { Grant, Work } from './grant';
 import type { Link } from './link';
+import { listNames } from './names';
 import type { LeadOptions, LockOptions } from './options';
 import { checkSignal, onAbort } from './signals';
 import { findServerError } from './sql/refusals';
 import { startTimer, stopTimer, TIMER_MAX } from './timers';
-import { listNames, warnSparingly } from './warning';
+import { warnSparingly } from './warning';
 
 const FIRST_PAUSE = 100;
 const PAUSE_MAX = 5000;
@@ -64,7 +65,7 @@ export class Leader {
       await this.#work(granted);
     };
     try {
-      await this.#withLock(lead, { fair, note, interrupt: this.#stop.signal });
+      await this.#withLock(lead, { fair, note, signal: this.#stop.signal });
       const reason = grant?.signal.reason; // after a guard, the release does not report a loss
       return hasCode(reason, 'HF_LOST') && !this.#stop.signal.aborted ? { error: reason } : undefined;
     } catch (error) {
@@ -127,5 +128,5 @@ function checkOptions(work: unknown, options: LeadOptions): void {
   if (options.onError !== undefined && typeof options.onError !== 'function') {
     throw new HoldfastError('HF_EINVALID', 'onError must be a function');
   }
-  checkSignal('signal', options.signal);
+  checkSignal(options);
 }

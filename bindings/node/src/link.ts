@@ -59,9 +59,9 @@ export class Link {
    * Connects within the wait of an acquire, and gives the rest of that wait. A call without a wait gets only one try,
    * because a wrong address would be tried for ever and in silence.
    */
-  async connect({ wait, signal, interrupt }: LockOptions): Promise<number | undefined> {
+  async connect({ wait, signal }: LockOptions): Promise<number | undefined> {
     const deadline = isTime(wait) ? monotonicNow() + wait : undefined;
-    const signals = [signal, interrupt, this.closing];
+    const signals = [signal, this.closing];
     let failure: Reply | undefined;
     for (;;) {
       const reply = await unlessAborted(signals, failure, () => this.tryToConnect());

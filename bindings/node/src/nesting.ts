@@ -7,6 +7,7 @@
  * each work runs under a function with a name of its own, and a long wait looks for that name in its stack trace.
  */
 import type { Grant } from './grant';
+import { listNames } from './names';
 import { failure, type Reply } from './protocol';
 
 let lastNumber = 0;
@@ -35,7 +36,7 @@ export class Holding {
   }
 
   refusal(): Reply {
-    const finding = `the work that holds ${this.#grant.names.join(', ')} awaits that lock, and would never get it`;
+    const finding = `the work that holds ${listNames(this.#grant.names)} awaits that lock, and would never get it`;
     return failure('HF_WOULD_DEADLOCK', `${finding}; locks are not re-entrant, so pass the grant to the inner code`);
   }
 }

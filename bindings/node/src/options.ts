@@ -23,7 +23,7 @@ export interface StoreOptions {
    * tries only once, even with a `signal`, so that a wrong address cannot make it hang. So does `holders()`. `lead()`
    * reports each failure, and tries again within 5 s.
    *
-   * Concurrent calls share one attempt. `signal` and `interrupt` end a call at once, but `wait` lets an attempt run to
+   * Concurrent calls share one attempt. `signal` ends a call at once, but `wait` lets an attempt run to
    * its end, which takes up to the URL's server timeout. `store.url` and `store.shared` throw until one has succeeded.
    */
   lazy?: boolean;
@@ -34,18 +34,14 @@ export interface LockOptions {
   /** The longest wait, after which the call rejects with `HF_BUSY`. 0 tries once. By default it has no limit. */
   wait?: number;
   /**
-   * Ends the wait, but neither the grant nor its work. The call rejects with the signal's reason. If the signal is a
-   * timeout and the store has failed, the call rejects with a `TimeoutError` whose `cause` is that failure.
+   * Ends the wait, and the call rejects with the signal's reason. If the signal is a timeout and the store has failed,
+   * the call rejects with a `TimeoutError` whose `cause` is that failure. To limit only the wait, use `wait`.
+   *
+   * After the wait, it asks the work to stop: it aborts `Grant.signal`, while the lock stays held until the work has
+   * ended. Work that returns after the abort may be incomplete. So `once()` does not mark it as done, `transaction()`
+   * rolls it back, and both reject with the signal's reason.
    */
   signal?: AbortSignal;
-  /**
-   * Ends the wait as `signal` does, and also asks the work to stop: it aborts `Grant.signal`, while the lock stays
-   * held until the work has ended. Pass your program's shutdown signal here.
-   *
-   * Work that returns after the abort may be incomplete. So `once()` does not mark it as done, `transaction()` rolls
-   * it back, and both reject with the signal's reason.
-   */
-  interrupt?: AbortSignal;
   /** Serves the waiters in the order of their arrival. */
   fair?: boolean;
   /**
@@ -98,7 +94,7 @@ export interface OnceOptions extends LockOptions {
   tries?: number;
   /**
    * Binds the name to this content, such as the body of an HTTP request. A later caller with the same name but other
-   * content gets `HF_MISMATCH`.
+   * content gets `HF_MISMATCH`. The content may have any size, because only its digest is sent and stored.
    */
   request?: string | Uint8Array;
   /**

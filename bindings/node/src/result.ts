@@ -3,7 +3,6 @@
 import { types } from 'node:util';
 import { HoldfastError } from './error';
 import { readJson, readTypedJson, stringify, Unfaithful, writeJson } from './json';
-import { warnOnce } from './warning';
 
 const TAG = '\x1eholdfast:';
 const BYTES = `${TAG}bytes\n`;
@@ -83,7 +82,7 @@ function encodeLooseJson(value: unknown): Buffer {
     if (needsOption) throw new Unfaithful(`${path} is a ${kindOf(member)}; ${USE_JSON}`);
     if (isExotic) throw new Unfaithful(`JSON has no ${kindOf(member)}, such as ${path}`);
     const flaw = flawOf(original);
-    if (flaw) warnOnce('changed result', `JSON changes the work's result, because ${path} is ${flaw}; ${USE_JSON}`);
+    if (flaw) throw new Unfaithful(`${path} is ${flaw}; ${USE_JSON}`);
     return member;
   });
   return Buffer.from(text === undefined ? '' : PLAIN + text);
@@ -98,20 +97,6 @@ function flawOf(value: unknown): string | undefined {
   if (typeof value === 'number' && !Number.isFinite(value)) return String(value);
   if (types.isDate(value) && Number.isNaN(value.getTime())) return 'an invalid Date';
   return types.isUint8Array(value) ? 'bytes' : undefined;
-}
-
-/** Whether a result has a member that `flawOf()` describes. */
-export function isChangedByJson(value: unknown): boolean {
-  if (types.isUint8Array(value)) return false;
-  try {
-    stringify(value, (member, path, original) => {
-      if (flawOf(original)) throw new Unfaithful(path);
-      return member;
-    });
-    return false;
-  } catch (error) {
-    return error instanceof Unfaithful;
-  }
 }
 
 /**

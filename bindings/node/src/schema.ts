@@ -15,8 +15,10 @@ const MAY_NOT_INSTALL = /^(42501|25006|1044|1142|1290|1792|1836)$/;
 /** The options of `installGuards()`. */
 export interface InstallOptions {
   /**
-   * Lets the next holder end a transaction that has been silent for this many milliseconds; see
-   * docs/operation/take-over.md. It must be whole seconds, up to a day. Without it, the database's setting stays.
+   * Lets a waiter end a transaction that has been silent for this many milliseconds, even if it holds only a
+   * transaction lock and is healthy. By default, take-over ends only a holder that has lost a store's lock, after 5 s
+   * of silence; see docs/operation/take-over.md. It must be whole seconds, up to a day. Without this option, the
+   * database's setting stays.
    */
   takeOver?: number;
 }
@@ -97,8 +99,11 @@ async function askMysql(session: Session, query: string): Promise<string> {
 }
 
 /**
- * Deletes expired marks, and guards that were unused for 8 days. Call it daily. It commits in batches, and is safe
- * beside running transactions.
+ * Deletes all expired marks, and guards that were unused for 8 days. It commits in batches, and is safe beside running
+ * transactions.
+ *
+ * Few programs need it. PostgreSQL prunes by itself. On MySQL, one call in 64 prunes some rows after its transaction.
+ * With Prisma, Kysely or `adapt()`, only `transaction()` does that, because they hide their connection.
  *
  * @param database as for `installGuards()`
  * @throws HoldfastError `HF_ETRANSACTION` inside a transaction, or if the routines are missing

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: MIT
 /** Listens to the application's abort signals. */
 import { HoldfastError } from './error';
-import { warnOnce } from './warning';
 
 type Callback = (reason: unknown) => void;
 
@@ -38,17 +37,23 @@ export function onAbort(signal: AbortSignal | undefined, callback: Callback): ()
   return () => subscription.delete(callback);
 }
 
-export function checkSignal(option: string, signal: AbortSignal | undefined): void {
-  if (signal === undefined || typeof signal?.throwIfAborted === 'function') return;
-  throw new HoldfastError('HF_EINVALID', `${option} must be an AbortSignal`);
+export function checkSignal(options: { signal?: AbortSignal }): void {
+  if ('interrupt' in options) {
+    throw new HoldfastError('HF_EINVALID', 'the option interrupt was removed; pass that signal as the option signal');
+  }
+  if (options.signal === undefined || typeof options.signal?.throwIfAborted === 'function') return;
+  throw new HoldfastError('HF_EINVALID', 'signal must be an AbortSignal');
 }
 
-/** Follows work that counts as done. A program may have passed its shutdown signal as the option `signal`. */
-export function warnIfAborted(signal: AbortSignal | undefined, name: string): void {
-  if (!signal?.aborted) return;
-  warnOnce(
-    'aborted signal',
-    `the work of ${name} counts as done, although its option signal has aborted, because that option ends only the ` +
-      'wait; if the work may stop early at that signal, pass it as the option interrupt',
-  );
+/** Follows the work, which may have stopped early at the signal. A timeout may have been meant only for the wait. */
+export function refuseAbortedWork(signal: AbortSignal | undefined): void {
+  if (!isTimeout(signal?.reason)) return signal?.throwIfAborted();
+  const message =
+    'the option signal has timed out during the work, which may have stopped early, and so does not count as done; ' +
+    'to limit only the wait for the lock, pass the option wait';
+  throw Object.assign(new DOMException(message, 'TimeoutError'), { cause: signal?.reason });
+}
+
+export function isTimeout(reason: unknown): boolean {
+  return (reason as Error | null)?.name === 'TimeoutError';
 }

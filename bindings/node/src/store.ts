@@ -10,6 +10,7 @@ import { Link } from './link';
 import { scrape } from './metrics';
 import { outcomeOfAcquire } from './metrics/outcomes';
 import type { Metrics } from './metrics/snapshot';
+import { checkStoreNames, quote } from './names';
 import { Holdings, type Holding } from './nesting';
 import {
   checkFlag,
@@ -23,9 +24,9 @@ import {
   type StoreOptions,
 } from './options';
 import { errorOf, periodMarkOf, type Reply } from './protocol';
-import { decodeResult, encodeLoosely, fitIntoStore, isChangedByJson } from './result';
-import { checkSignal, warnIfAborted } from './signals';
-import { requestBytes } from './sql/mark';
+import { decodeResult, encodeLoosely, fitIntoStore } from './result';
+import { checkSignal, isTimeout, refuseAbortedWork } from './signals';
+import { digestOf } from './sql/mark';
 import { runTransaction } from './transaction';
 import type { Done, Locker } from './transaction/locks';
 import type { Begin, ConnectionOf, Driver, TransactionOptions, TransactionWork } from './transaction/types';
@@ -34,7 +35,7 @@ import { waitForLock } from './wait';
 const DEFAULT_SHUTDOWN_TIMEOUT = 8000;
 
 type Kind = 'mutex' | 'reader' | 'writer' | 'semaphore' | 'once';
-type AcquireOptions = LockOptions & { limit?: number; request?: string; every?: string; period?: string };
+type AcquireOptions = LockOptions & { limit?: number; request_sha256?: string; every?: string; period?: string };
 
 /**
  * Starts the agent, a child process that holds this program's locks, and connects it to a store. Open one store for
@@ -63,7 +64,7 @@ export async function open(url?: string, options: StoreOptions = {}): Promise<St
  * A connection to the place where the locks are kept. `open()` makes it.
  *
  * Locks are not re-entrant: a second call for a name waits for the first. If the work of `withLock()`, `once()`,
- * `lead()` or `transaction()` awaits its own lock with neither `wait` nor `signal`, that inner call rejects with
+ * `lead()` or `transaction()` awaits its own lock without a `wait`, that inner call rejects with
  * `HF_WOULD_DEADLOCK` after 10 s. A call that the work starts but does not await gets the lock after the work.
  *
  * Each call that asks the store can also reject with `HF_EINVALID` for a bad argument, with `HF_ECLOSED`, and with a
@@ -142,12 +143,14 @@ export class Store {
    * Takes the mutex as `lock()` does, runs `work`, and releases when the work has ended.
    *
    * @returns the work's result
-   * @throws the work's own error, the errors of `lock()`, or `HF_LOST` if the work has returned after a loss
+   * @throws the work's own error, the errors of `lock()`, or `HF_LOST` if the work has returned after a loss. Work
+   *   that has read `grant.signal` gets a `TimeoutError` if it returns after the option `signal` has timed out
    */
   async withLock<T>(names: Names, work: Work<T>, options?: LockOptions): Promise<T> {
     const grant = await this.lock(names, options);
     const result = await this.#perform(work, grant, options);
     await grant.release();
+    if (grant.isWatched && isTimeout(options?.signal?.reason)) refuseAbortedWork(options?.signal);
     return result;
   }
 
@@ -190,7 +193,7 @@ export class Store {
    * commit, the call rejects with the library's error, and the work may have committed; with a key, just call again.
    * Where the library does not show the commit's outcome, Holdfast asks the server, and may call `begin` again for it.
    *
-   * Work that may have stopped early is rolled back. If the option `interrupt` has aborted, the call rejects with its
+   * Work that may have stopped early is rolled back. If the option `signal` has aborted, the call rejects with its
    * reason. If the work has read the `signal` of its context, and a lock is lost, it rejects with `HF_RETRY`.
    *
    * @param names the mutexes to hold, or `[]` for a key alone
@@ -235,15 +238,15 @@ export class Store {
   /**
    * Runs `work` under the mutex of a name, unless the work has succeeded before. If another caller is running the work,
    * the call waits for that run. A success leaves a mark in the store, by default for a day. Work that rejects, loses
-   * its lock, or returns after the option `interrupt` has aborted gets no mark, so the next caller runs it again.
+   * its lock, or returns after the option `signal` has aborted gets no mark, so the next caller runs it again.
    *
    * If the store fails just after the work, the call tries for up to 30 s to write the mark. The work may run again if
    * no try succeeds, or if the process dies first. `transaction()` with a key has no such gap.
    *
    * @returns the result of the run that succeeded: bytes or a JSON value, of at most 64 KiB. A `Date` comes back as
-   *   text. If JSON would change the result, as it changes NaN to null, the caller that ran the work gets the result,
-   *   and later callers get the changed copy. With the option `json`, all callers get that copy
-   * @throws the work's own error, the reason of `interrupt`, or a `HoldfastError`: `HF_BUSY` if `wait` ends first,
+   *   text. If JSON would change the result, as it changes NaN to null, the work counts as done, but all callers get
+   *   `HF_RESULT_LOST`. With the option `json`, they get the changed copy
+   * @throws the work's own error, the reason of `signal`, or a `HoldfastError`: `HF_BUSY` if `wait` ends first,
    *   `HF_MISMATCH` for another request, `HF_GAVE_UP` if no tries are left, `HF_RESULT_LOST` if the work is done but
    *   its result cannot be kept, and `HF_LOST` or the store's failure if the work has run but has no mark
    */
@@ -260,15 +263,14 @@ export class Store {
     if (!(grant instanceof Grant)) return decodeResult(grant.stored, json);
     const completeWork = async () => {
       const result = await work(grant);
-      options.interrupt?.throwIfAborted(); // the work may have returned early
+      refuseAbortedWork(options.signal);
       return result;
     };
     const value = await this.#perform(completeWork, grant, options);
     const stored = fitIntoStore(encodeLoosely(value, json));
     const { status, text } = await grant.end(stored.toString('hex'));
-    if (status !== 'HF_OK') throw new HoldfastError(status, `${text}; the work of ${name} has run, but may run again`);
-    warnIfAborted(options.signal, name);
-    return !json && isChangedByJson(value) ? value : decodeResult(stored);
+    if (status === 'HF_OK') return decodeResult(stored);
+    throw new HoldfastError(status, `${text}; the work of ${quote(name)} has run, but may run again`);
   }
 
   /**
@@ -276,8 +278,9 @@ export class Store {
    * it for display, and `tryLock()` for a decision.
    */
   async holders(name: string): Promise<Holder[]> {
+    const names = checkStoreNames([name]);
     if (!this.#link.hello) await this.#link.connect({});
-    const reply = await this.#link.runningAgent().call({ op: 'holders', names: [name] });
+    const reply = await this.#link.runningAgent().call({ op: 'holders', names });
     if (reply.status !== 'HF_OK') throw errorOf(reply);
     return reply.holders.map(holderOf);
   }
@@ -325,7 +328,7 @@ export class Store {
   /** Releases the grant if the work fails, or is interrupted before it begins. */
   async #perform<T>(work: Work<T>, grant: Grant, options?: LockOptions): Promise<T> {
     try {
-      options?.interrupt?.throwIfAborted();
+      options?.signal?.throwIfAborted();
       return await this.#holdings.run(grant, () => work(grant));
     } catch (error) {
       await grant.end();
@@ -334,16 +337,15 @@ export class Store {
   }
 
   /** Gives the stored result in place of a grant, if the work is done. */
-  async #lockOnce(name: string, options: OnceOptions): Promise<Grant | Done> {
-    const request = options.request === undefined ? undefined : requestBytes(options.request).toString('hex');
-    const grant = await this.#acquire('once', name, { ...options, request });
+  async #lockOnce(name: string, { request, ...options }: OnceOptions): Promise<Grant | Done> {
+    const grant = await this.#acquire('once', name, { ...options, request_sha256: digestOf(request) || undefined });
     if (grant instanceof Grant) return grant;
     return { stored: Buffer.from(grant.result, 'hex'), periodMark: periodMarkOf(grant) };
   }
 
   async #acquire(kind: Kind, names: Names, options: AcquireOptions = {}): Promise<Grant | Reply> {
     checkLockOptions(options);
-    const list = Array.isArray(names) ? [...names] : [names as string];
+    const list = checkStoreNames(names);
     const { meter } = this.#link;
     const wait = meter.beginAcquire(list);
     try {
@@ -360,6 +362,7 @@ export class Store {
   async #keepAsking(kind: Kind, names: string[], options: AcquireOptions, called: number): Promise<Grant | Reply> {
     let wait = this.#link.hello ? options.wait : await this.#link.connect(options);
     if (wait === Infinity) wait = undefined;
+    if (options.request_sha256 && !this.#link.hello?.features?.includes('request_sha256')) throw agentTooOld();
     let hasRestarted = false;
     for (;;) {
       const began = monotonicNow();
@@ -375,19 +378,10 @@ export class Store {
 
   async #askAgent(kind: Kind, names: string[], options: AcquireOptions, called: number): Promise<Grant | Reply> {
     options.signal?.throwIfAborted();
-    options.interrupt?.throwIfAborted();
     const agent = this.#link.runningAgent();
     const hasAge = kind === 'once' && options.every !== undefined;
     const age = hasAge ? Math.floor(monotonicNow() - called) : undefined;
-    const request = {
-      op: kind,
-      names,
-      age,
-      ...options,
-      signal: undefined,
-      interrupt: undefined,
-      unattended: undefined,
-    };
+    const request = { op: kind, names, age, ...options, signal: undefined, unattended: undefined };
     const answer = await waitForLock(agent, request, options, this.#holdingsInTheWay(names, options));
     if (!answer.lease) return answer;
     const grant = new Grant(agent, answer, answer.lease, names, options);
@@ -395,12 +389,12 @@ export class Store {
       const kept = await grant.leaveUnattended();
       if (kept.status !== 'HF_OK') return kept;
     }
-    return grant.deliver(this.#link.meter, options.interrupt) ? grant : grant.end();
+    return grant.deliver(this.#link.meter, options.signal) ? grant : grant.end();
   }
 
   /** A wait with a limit ends by itself. Another period of a job may be answered while the current one runs. */
-  #holdingsInTheWay(names: string[], { wait, signal, period }: AcquireOptions): Holding[] {
-    const isEndless = wait === undefined && !signal && period === undefined;
+  #holdingsInTheWay(names: string[], { wait, period }: AcquireOptions): Holding[] {
+    const isEndless = wait === undefined && period === undefined;
     return isEndless ? this.#holdings.of(names) : [];
   }
 
@@ -413,10 +407,15 @@ export class Store {
   }
 }
 
+function agentTooOld(): HoldfastError {
+  const remedy = "install the agent of this client's release";
+  return new HoldfastError('HF_EAGENT', `the agent is too old for the option request; ${remedy}`);
+}
+
 /** The agent checks the options that it gets. */
 function checkLockOptions(options: LockOptions): void {
   checkIsOptions(options);
-  checkSignal('interrupt', options.interrupt);
+  checkSignal(options);
   const { unattended = false, lease } = options;
   if (typeof unattended !== 'boolean' || (unattended && !lease)) {
     throw new HoldfastError('HF_EINVALID', 'the option unattended must be true or false, and it needs a fixed lease');

@@ -4,7 +4,7 @@ import type { Agent, Answer } from './agent';
 import type { Holding } from './nesting';
 import type { LockOptions } from './options';
 import { errorOf, failure, type Reply } from './protocol';
-import { onAbort } from './signals';
+import { isTimeout, onAbort } from './signals';
 import { within } from './timers';
 import { warnOnce } from './warning';
 
@@ -21,7 +21,7 @@ const ABORTED = failure('HF_CANCELLED', 'the wait was aborted');
  * @param holdings the running work of this store that holds one of the names, and might be awaiting this call
  */
 export function waitForLock(agent: Agent, request: object, options: LockOptions, holdings: Holding[]): Promise<Answer> {
-  const mayEndEarly = options.signal || options.interrupt || holdings.length > 0;
+  const mayEndEarly = options.signal || holdings.length > 0;
   if (mayEndEarly) return waitAndWatch(agent, request, options, holdings);
   return new Promise((resolve) => agent.acquire(request, resolve));
 }
@@ -29,7 +29,7 @@ export function waitForLock(agent: Agent, request: object, options: LockOptions,
 async function waitAndWatch(
   agent: Agent,
   request: object,
-  { signal, interrupt }: LockOptions,
+  { signal }: LockOptions,
   holdings: Holding[],
 ): Promise<Answer> {
   let id = 0;
@@ -42,10 +42,10 @@ async function waitAndWatch(
     abortion ??= explain(reason, agent, id);
     agent.withdraw(id, ABORTED);
   };
-  const subscriptions = [onAbort(signal, abort), onAbort(interrupt, abort)];
+  const unsubscribe = onAbort(signal, abort);
   if (holdings.length > 0) await refuseNesting(agent, id, answer, holdings);
   const outcome = await answer;
-  for (const unsubscribe of subscriptions) unsubscribe();
+  unsubscribe();
   if (outcome === ABORTED) throw await abortion;
   return outcome;
 }
@@ -71,10 +71,6 @@ export function withCause(reason: unknown, cause: Reply | undefined): unknown {
   if (!isTimeout(reason) || !cause || !isFailure(cause)) return reason;
   const timeout = new DOMException(`the wait for the lock has timed out: ${cause.text}`, 'TimeoutError');
   return Object.assign(timeout, { cause: errorOf(cause) });
-}
-
-function isTimeout(reason: unknown): boolean {
-  return (reason as Error | null)?.name === 'TimeoutError';
 }
 
 /** The statuses of failures begin with HF_E, unlike HF_OK and HF_BUSY. */

@@ -4,7 +4,6 @@ import { monotonicNow } from './lease';
 
 const MINUTE = 60_000;
 const LINES_PER_MINUTE = 10;
-const LISTED_MAX = 8;
 
 const topics = new Set<string>();
 const kinds = new Map<string, { times: number[]; leftOut: number }>();
@@ -14,14 +13,6 @@ export function warnOnce(topic: string, message: string): void {
   if (topics.has(topic)) return;
   topics.add(topic);
   process.emitWarning(message, 'HoldfastWarning');
-}
-
-export function warnOfResultCache(library: string, option: string): void {
-  warnOnce(
-    option,
-    `with ${option}, ${library} can answer a read under a lock with an old row, so an update can be lost; give each ` +
-      'such read the option cache: false',
-  );
 }
 
 /** Emits at most 10 warnings of a kind in any minute. The next one says how many were left out. */
@@ -34,11 +25,4 @@ export function warnSparingly(kind: string, message: string, now = monotonicNow(
   }
   kinds.set(kind, { times: [...recent, now], leftOut: 0 });
   process.emitWarning(leftOut > 0 ? `${message} (similar warnings left out: ${leftOut})` : message, 'HoldfastWarning');
-}
-
-/** Gives one line of JSON. `JSON.stringify()` alone would keep some characters that control a terminal. */
-export function listNames(names: readonly string[]): string {
-  const escape = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
-  const listed = JSON.stringify(names.slice(0, LISTED_MAX)).replace(/[\p{Cc}\u2028\u2029]/gu, escape);
-  return names.length > LISTED_MAX ? `${listed} and ${names.length - LISTED_MAX} more` : listed;
 }

@@ -77,3 +77,14 @@ test('an agent that is too old is refused at the hello', notOnWindows('Windows h
   await assert.rejects(store.lock('a', { wait: Infinity }), tooOld);
   await assert.rejects(store.lead('a', assert.fail), tooOld);
 });
+
+test(
+  'an agent without request_sha256 fails only a call with a request',
+  notOnWindows('Windows has no sh'),
+  async () => {
+    const store = await openThrough(`'${AGENT}' serve | sed -u 's/"request_sha256"/"unknown"/'`, 'memory:');
+    await assert.rejects(store.once('a', assert.fail, { request: '' }), { code: 'HF_EAGENT', message: /too old/ });
+    assert.equal(await store.once('a', () => 1), 1);
+    store.close();
+  },
+);

@@ -81,7 +81,7 @@ for (const hangsUp of [true, false]) {
     const { url, clients } = await brokenServer(t, { hangsUp });
     const [store, stopping, wait] = [await openLazily(url), new AbortController(), 10 * PATIENCE];
     const other = store.lock('a', { wait });
-    const aborted = ['signal', 'interrupt'].map((option) => store.lock('a', { wait, [option]: stopping.signal }));
+    const aborted = [1, 2].map(() => store.lock('a', { wait, signal: stopping.signal }));
     await until(() => clients.length > 0);
     stopping.abort();
     await Promise.all(aborted.map((call) => assert.rejects(call, { name: 'AbortError' })));

@@ -67,11 +67,11 @@ test('once and onceIn keep the conventions of JSON.stringify', () => {
   assert.deepEqual(decodeResult(encodeLoosely(value)), ['1970-01-01T00:00:00.000Z', { rows: 1 }, null, 2 ** 60]);
 });
 
-test('once gives the first caller a result that JSON would change, and later callers the copy', async () => {
+test('once refuses a result that JSON would change, for all callers alike', async () => {
   const store = await open('memory:');
   for (const [i, value] of [NaN, { mean: Infinity }, [new Date(NaN)], { pdf: Buffer.from('a') }].entries()) {
-    assert.equal(await store.once(`changed-${i}`, () => value), value);
-    assert.deepEqual(await store.once(`changed-${i}`, assert.fail), JSON.parse(JSON.stringify(value)));
+    const refusal = { code: 'HF_RESULT_LOST', message: /json: true/ };
+    for (const work of [() => value, assert.fail]) await assert.rejects(store.once(`changed-${i}`, work), refusal);
   }
   store.close();
 });

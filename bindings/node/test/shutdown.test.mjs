@@ -114,22 +114,11 @@ test('interrupted work keeps its lock until it returns, and is not marked done',
     assert.equal(signal.reason, stopping.signal.reason);
     assert.equal((await store.holders('job')).length, 1);
   };
-  await assert.rejects(store.once('job', work, { interrupt: stopping.signal }), (error) => {
+  await assert.rejects(store.once('job', work, { signal: stopping.signal }), (error) => {
     return error === stopping.signal.reason;
   });
-  await assert.rejects(store.once('job', assert.fail, { interrupt: stopping.signal }), { name: 'AbortError' });
+  await assert.rejects(store.once('job', assert.fail, { signal: stopping.signal }), { name: 'AbortError' });
   assert.equal(await store.once('job', () => 'again'), 'again');
-});
-
-test('the option signal does not concern the work', async () => {
-  const store = await open('memory:');
-  const waiting = new AbortController();
-  const work = ({ signal }) => {
-    waiting.abort();
-    return signal.aborted;
-  };
-  assert.equal(await store.once('job', work, { signal: waiting.signal }), false);
-  assert.equal(await store.once('job', assert.fail), false);
 });
 
 test('one interrupt ends a crowd of waits, without a warning', async (t) => {
@@ -137,7 +126,7 @@ test('one interrupt ends a crowd of waits, without a warning', async (t) => {
   const store = await open('memory:');
   const stopping = new AbortController();
   await store.lock('a');
-  const waits = Array.from({ length: 100 }, () => store.lock('a', { interrupt: stopping.signal }));
+  const waits = Array.from({ length: 100 }, () => store.lock('a', { signal: stopping.signal }));
   stopping.abort();
   await Promise.all(waits.map((wait) => assert.rejects(wait, { name: 'AbortError' })));
   assert.equal(warn.mock.callCount(), 0);
@@ -145,8 +134,8 @@ test('one interrupt ends a crowd of waits, without a warning', async (t) => {
 
 test('the signal for a shutdown does not keep a grant that was left to expire', async () => {
   const store = await open(newStoreUrl());
-  const { signal: interrupt } = new AbortController();
-  await store.lock('brief', { lease: 1000, interrupt });
-  await until(() => getEventListeners(interrupt, 'abort').length === 0);
+  const { signal } = new AbortController();
+  await store.lock('brief', { lease: 1000, signal });
+  await until(() => getEventListeners(signal, 'abort').length === 0);
   await store.close();
 });

@@ -121,13 +121,46 @@ test('semaphore() and once() refuse what is not an object of options', async () 
   assert.equal(await store.once('misplaced job', () => 1, false), 1);
 });
 
-test('once warns one time of work that counts as done after its signal has aborted', async (t) => {
-  const warn = t.mock.method(process, 'emitWarning', () => {});
-  await store.once('whole job', () => {}, { signal: new AbortController().signal });
-  for (const name of ['half a job', 'another half']) {
-    const stopping = new AbortController();
-    await store.once(name, () => stopping.abort(), { signal: stopping.signal });
+test('work that returns after its signal has aborted is not done', async () => {
+  const stopping = new AbortController();
+  const stopped = store.once('half a job', () => stopping.abort(), { signal: stopping.signal });
+  await assert.rejects(stopped, { name: 'AbortError' });
+  assert.equal(await store.once('half a job', () => 'whole'), 'whole');
+  await assert.rejects(store.lock('a', { interrupt: stopping.signal }), { code: 'HF_EINVALID', message: /removed/ });
+});
+
+test('a timeout that may have stopped the work names the option wait', async () => {
+  const timingOut = (call, name, work) => {
+    const timer = new AbortController();
+    const timeOut = (grant) => [timer.abort(new DOMException('late', 'TimeoutError')), work(grant)][1];
+    return store[call](name, timeOut, { signal: timer.signal });
+  };
+  const refusal = { name: 'TimeoutError', message: /pass the option wait/ };
+  await assert.rejects(
+    timingOut('once', 'slow job', () => 1),
+    refusal,
+  );
+  await assert.rejects(
+    timingOut('withLock', 'slow', ({ signal }) => signal.aborted),
+    refusal,
+  );
+  assert.equal(await timingOut('withLock', 'slow', () => 'unwatched'), 'unwatched');
+});
+
+test('a request may have any size', async () => {
+  const body = 'x'.repeat(5e6);
+  assert.equal(await store.once('hook', () => 1, { request: body }), 1);
+  assert.equal(await store.once('hook', () => 2, { request: Buffer.from(body) }), 1);
+  await rejects(store.once('hook', assert.fail, { request: `${body}y` }), 'HF_MISMATCH');
+});
+
+test('oversize names are refused before the store is asked, and only their beginning is quoted', async () => {
+  const closed = await open('memory:');
+  closed.close();
+  const isBrief = ({ code, message }) => code === 'HF_EINVALID' && message.length < 300;
+  for (const names of ['x'.repeat(2e6), Array.from({ length: 1001 }, (_, i) => `n${i}`)]) {
+    await assert.rejects(closed.lock(names), isBrief);
+    await assert.rejects(closed.holders(names), isBrief);
+    await assert.rejects(closed.transaction(names, assert.fail, assert.fail), isBrief);
   }
-  assert.equal(warn.mock.callCount(), 1);
-  assert.match(warn.mock.calls[0].arguments[0], /half a job .* interrupt/);
 });

@@ -61,14 +61,8 @@ test('once refuses a request that UTF-8 would merge with another', async () => {
   await assert.rejects(store.once('request', never, { request: '\ud800' }), { code: 'HF_EINVALID' });
 });
 
-test('a key that is undefined gets one warning', async (t) => {
-  const warn = t.mock.method(process, 'emitWarning', () => {});
-  const begin = () => Promise.reject(new Error('no database'));
-  await assert.rejects(store.transaction('a', begin, never, {}), /no database/);
-  assert.equal(warn.mock.callCount(), 0);
-  for (const name of ['a', 'b']) {
-    await assert.rejects(store.transaction(name, begin, never, { key: undefined }), /no database/);
-  }
-  assert.equal(warn.mock.callCount(), 1);
-  assert.match(warn.mock.calls[0].arguments[0], /key that is undefined/);
+test('a key that is undefined is refused', async () => {
+  const refusal = { code: 'HF_EINVALID', message: /key is undefined/ };
+  await assert.rejects(store.transaction('a', never, never, { key: undefined }), refusal);
+  await assert.rejects(transaction(never, never, { key: undefined }), refusal);
 });

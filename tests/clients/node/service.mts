@@ -20,7 +20,7 @@ async function lead({ signal }: Grant): Promise<void> {
 }
 
 async function waitForBusyName(): Promise<void> {
-  await store.withLock(`${prefix}-busy`, () => {}, { interrupt });
+  await store.withLock(`${prefix}-busy`, () => {}, { signal: interrupt });
 }
 
 async function doJob(number: number, { signal }: Grant): Promise<void> {
@@ -34,7 +34,7 @@ async function doJob(number: number, { signal }: Grant): Promise<void> {
 
 async function doJobs(): Promise<void> {
   for (let number = 1; ; number++) {
-    await store.once(`${prefix}-job-${number}`, (grant) => doJob(number, grant), { interrupt });
+    await store.once(`${prefix}-job-${number}`, (grant) => doJob(number, grant), { signal: interrupt });
   }
 }
 

@@ -3,11 +3,12 @@
 import { hasCode, HoldfastError } from '../error';
 import { countRefusal } from '../metrics/outcomes';
 import { watchTakeOvers } from '../metrics/take-overs';
+import { listNames } from '../names';
+import { sweepSometimes } from '../sql/chores';
 import { surviveEnd } from '../sql/connection';
 import { transactionOf } from '../sql/recognise';
-import { hasLibraryEnded, type Session } from '../sql/session';
+import { hasLibraryEnded, refuseResultCache, type Session } from '../sql/session';
 import { enclosingOf } from '../transaction/enclosing';
-import { listNames } from '../warning';
 import { withFreshCache } from './cache';
 import { lockOnMysql } from './mysql';
 import { lockOnPostgresql } from './postgresql';
@@ -72,6 +73,7 @@ export async function lockIn(transaction: object, names: unknown, third?: unknow
   }
   const session = transactionOf(transaction);
   const terms = termsOf(names, work !== undefined, options);
+  refuseResultCache(session);
   const call = { manager: transaction, digests: new Set(terms.digests) };
   const overlap = terms.hasWork && enclosingOf(session)?.overlap;
   const perform = (): Promise<unknown> => withFreshCache(session, call, work as (() => unknown) | undefined);
@@ -89,6 +91,7 @@ async function lockAround(session: Session, terms: Terms, work: () => Promise<un
       throw error;
     });
     await held.end();
+    if (!enclosingOf(session)) await sweepSometimes(session);
     return result;
   } catch (error) {
     return await turn.fail(error);

@@ -61,7 +61,7 @@ async function permit(session: Session, terms: Terms): Promise<Held> {
   }
 }
 
-function beginWork(session: Session, { digests, wait }: Terms, tag: string, permits: number): Promise<unknown> {
+function beginWork(session: Session, { digests, limit }: Terms, tag: string, permits: number): Promise<unknown> {
   const stamps = digests.flatMap((digest) => guardedStamps.get(session.identity)?.get(digest) ?? []).join() || '-';
-  return run(session, `CALL holdfast_begin_work('${tag}', '${digests}', '${stamps}', ${wait}, ${permits})`);
+  return run(session, `CALL holdfast_begin_work('${tag}', '${digests}', '${stamps}', ${limit.inDatabase}, ${permits})`);
 }

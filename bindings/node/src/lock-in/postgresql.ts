@@ -12,8 +12,9 @@ import { endedByWork, noTransaction, type Held, type Terms } from './terms';
 
 const SETTING = "'holdfast.lock_answer'";
 
-export async function lockOnPostgresql(session: Session, { digests, literal, wait, hasWork }: Terms): Promise<Held> {
+export async function lockOnPostgresql(session: Session, { digests, literal, limit, hasWork }: Terms): Promise<Held> {
   const tag = newNonce();
+  const wait = limit.inDatabase;
   const needsProof = hasWork && !enclosingOf(session); // transaction() has its own
   const call = needsProof
     ? `holdfast_begin_work('${tag}', '${digests}', ${wait})`

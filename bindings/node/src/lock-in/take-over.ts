@@ -10,16 +10,19 @@ import { look, lookThrough } from './look';
 import type { Terms } from './terms';
 
 export async function withTakeOver<T>(session: Session, terms: Terms, lock: () => Promise<T>): Promise<T> {
-  const began = monotonicNow();
+  const end = monotonicNow() + terms.limit.inDatabase;
   try {
     return await lock();
   } catch (error) {
-    // Under innodb_rollback_on_timeout, the error does not tell whether take-over is on.
-    const mayBeTimeout = codeOf(error) === 'LK008' && monotonicNow() - began >= terms.wait;
+    // Under innodb_rollback_on_timeout, the error does not tell whether take-over covers transaction locks.
+    const mayBeTimeout = codeOf(error) === 'LK008' && monotonicNow() >= end - 1;
     if (!hasCode(error, 'HF_BUSY', 'HF_RETRY') || !(hasSqlState(error, '45205') || mayBeTimeout)) throw error;
     const { pool } = terms;
     const finding = pool && (await lookThrough(pool, (body) => transactOnPool(pool, body), terms));
-    if (finding?.hasEnded && error.code === 'HF_BUSY') return lock();
+    if (finding?.hasEnded && error.code === 'HF_BUSY') {
+      terms.limit.allowForTakeOver();
+      return lock();
+    }
     const willLook = finding !== undefined || lookLater(session, terms);
     if (!willLook) throw withAdvice(error, 'for take-over, give lockIn() the option takeOverThrough');
     if (error.code !== 'HF_BUSY') throw error;

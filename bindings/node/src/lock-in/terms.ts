@@ -1,21 +1,24 @@
 // SPDX-License-Identifier: MIT
 /** Checks the names and options of `lockIn()`, before anything is sent. */
 import { HoldfastError } from '../error';
+import { Limit } from '../limit';
 import type { Meter } from '../metrics/meter';
-import { checkText, DEFAULT_WAIT, digestOf, wholeWait } from '../sql/mark';
+import { checkNames } from '../names';
+import { digestOf } from '../sql/mark';
 import { findSession } from '../sql/recognise';
 import { meterAtHand } from '../transaction/context';
 import { invalid } from '../transaction/options';
 
-const NAME_MAX = 1024;
-
 /** The options of `lockIn()`. */
 export interface LockInOptions {
-  /** The longest wait in milliseconds, after which the call rejects with `HF_BUSY`. The default is 10,000. */
+  /**
+   * The longest wait in milliseconds, after which the call rejects with `HF_BUSY`. The default is 10,000, and
+   * `Infinity` means the default.
+   */
   wait?: number;
   /**
    * A pool of mysql2 or mariadb for the transaction's database. On MySQL, take-over needs a connection outside a
-   * transaction. After a wait in vain, the call ends a silent holder through this pool, and then waits once more. If
+   * transaction. After a wait in vain, the call ends a silent holder through this pool, and waits one more second. If
    * the pool gives no connection within a second, the call fails with `HF_BUSY`, and its request stays in the pool's
    * queue. A separate pool of one connection avoids that queue.
    *
@@ -33,7 +36,7 @@ export interface Terms {
   digests: string[];
   /** The names as the routines take them, in a form that no charset can change. */
   literal: string;
-  wait: number;
+  limit: Limit;
   pool?: object;
   hasWork: boolean;
 }
@@ -47,7 +50,7 @@ export interface Held {
 }
 
 export function termsOf(given: unknown, hasWork: boolean, options: unknown = {}): Terms {
-  const names = (Array.isArray(given) ? Array.from(given) : [given]).map(checkName);
+  const names = checkNames(given);
   if (names.length === 0) throw invalid('lockIn() needs at least one name');
   const digests = [...new Set(names.map((name) => digestOf(name).slice(0, 32)))].sort();
   return {
@@ -60,22 +63,14 @@ export function termsOf(given: unknown, hasWork: boolean, options: unknown = {})
   };
 }
 
-function checkName(name: unknown): string {
-  if (typeof name !== 'string') throw invalid('the names must be a string or an array of strings');
-  checkText('name', name);
-  if (name !== '' && Buffer.byteLength(name) <= NAME_MAX && !name.includes('\0')) return name;
-  throw invalid(`${JSON.stringify(name.slice(0, 100))} is no name; pass 1 to ${NAME_MAX} bytes of UTF-8 without NUL`);
-}
-
-function checkOptions(options: unknown): Pick<Terms, 'wait' | 'pool'> {
+function checkOptions(options: unknown): Pick<Terms, 'limit' | 'pool'> {
   if (Object.prototype.toString.call(options) !== '[object Object]') {
     throw invalid('after the names, lockIn() takes a function and options; pass several names as an array');
   }
-  const { wait = DEFAULT_WAIT, takeOverThrough: pool, ...others } = options as LockInOptions;
+  const { wait, takeOverThrough: pool, ...others } = options as LockInOptions;
   if (Object.keys(others).length > 0) throw invalid('lockIn() has only the options wait and takeOverThrough');
-  if (typeof wait !== 'number' || !(wait >= 0)) throw invalid('wait must be a number of milliseconds, from 0');
   if (pool !== undefined && !isMysqlPool(pool)) throw invalid('takeOverThrough must be a pool of mysql2 or mariadb');
-  return { wait: wholeWait(wait), pool };
+  return { limit: new Limit(wait), pool };
 }
 
 function isMysqlPool(pool: unknown): boolean {

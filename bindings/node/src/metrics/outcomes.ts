@@ -11,10 +11,10 @@ import type { Meter } from './meter';
 const counted = new WeakSet<object>();
 
 /** The answer of a mark is no outcome. */
-export function outcomeOfAcquire(error: unknown, { signal, interrupt }: LockOptions): AcquireOutcome | undefined {
+export function outcomeOfAcquire(error: unknown, { signal }: LockOptions): AcquireOutcome | undefined {
   if (hasCode(error, 'HF_MISMATCH', 'HF_GAVE_UP')) return undefined;
   if (hasCode(error, 'HF_BUSY')) return 'busy';
-  return hasCode(error, 'HF_CANCELLED') || signal?.aborted || interrupt?.aborted ? 'cancelled' : 'failed';
+  return hasCode(error, 'HF_CANCELLED') || signal?.aborted ? 'cancelled' : 'failed';
 }
 
 /** For a call in the application's transaction, whose end Holdfast does not see. */

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MIT
 /** Counts and logs the take-overs that a server reports to this program. */
 import type { EventEmitter } from 'node:events';
+import { listNames } from '../names';
 import { messageOf } from '../sql/refusals';
 import { hasMethod, type Session } from '../sql/session';
-import { listNames } from '../warning';
 import type { Meter } from './meter';
 
 /** A call that waits in the database. Its names are its locks, or else its key. */
@@ -15,10 +15,11 @@ export interface Waiter {
 /** Calls that overlap on one connection all get the same notice. */
 const seen = new WeakSet<object>();
 
-/** Ignores a message that is about anything else. */
-export function noteTakeOver(waiter: Waiter, message: string): void {
+/** Returns false for a message that is about anything else. */
+export function noteTakeOver(waiter: Waiter, message: string): boolean {
   const report = /take-over has ended (process|connection) \d[^;\n]*/.exec(message);
   if (report) countTakeOver(waiter, report[0]);
+  return report !== null;
 }
 
 export function countTakeOver({ meter, names }: Waiter, report: string): void {

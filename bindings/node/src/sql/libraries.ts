@@ -4,7 +4,6 @@
  * them, and so that a minifier may rename their classes.
  */
 import { HoldfastError } from '../error';
-import { warnOfResultCache } from '../warning';
 import { prisma8Session } from './prisma-8';
 import { hasMethod, type Dialect, type Role, type Session, type Transact } from './session';
 
@@ -208,6 +207,7 @@ function drizzleSession(drizzle: Drizzle): Session {
     transactAnew: hasMethod(drizzle, 'rollback') ? undefined : (body) => drizzle.transaction(body),
     usesPostgresJs,
     hidesSavepoints: usesPostgresJs,
+    beginsBlindly: hasMethod(drizzle.session.client, 'escapeLiteral'),
     send: (sql) => drizzle.execute(sql),
     client: () => drizzle.session.client,
   };
@@ -222,13 +222,13 @@ function typeOrmSession(given: TypeOrm): Session {
   const runner = manager.queryRunner;
   const source = manager.dataSource ?? manager.connection;
   const depth = runner?.transactionDepth ?? 0;
-  if (runner && source?.options.cache?.alwaysEnabled) warnOfResultCache('TypeORM', 'cache.alwaysEnabled');
   return {
     kind: 'library',
     dialect: dialectOf('TypeORM', source?.options.type),
     role: roleOf(runner?.isTransactionActive === true, depth > 1),
     identity: runner ?? manager,
     origin: source,
+    resultCache: source?.options.cache?.alwaysEnabled ? "TypeORM's cache.alwaysEnabled" : undefined,
     transactAnew: source && withoutSubscribers(source),
     send: (sql) => manager.query(sql),
     isIdle: () => runner && (!runner.isTransactionActive || (runner.transactionDepth ?? 0) < depth),

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MIT
 /** MikroORM, which keeps an identity map on top of Knex, or since version 7 on top of Kysely. */
-import { warnOfResultCache } from '../warning';
 import { librarySession } from './libraries';
 import { detachAll } from './mikro-orm-detached';
 import { followForks, subscribe } from './mikro-orm-events';
@@ -19,10 +18,10 @@ export function mikroOrmSession(em: object): Session | undefined {
   const builder = transaction ?? connection.getKnex?.() ?? connection.getClient?.();
   const session = builder && librarySession(builder);
   if (!session || !transaction) return session;
-  if (em.config.get('resultCache').global) warnOfResultCache('MikroORM', 'resultCache.global');
   return {
     ...session,
     role: 'savepointName' in transaction ? 'savepoint' : session.role,
+    resultCache: em.config.get('resultCache').global ? "MikroORM's resultCache.global" : undefined,
     transactAnew: (body) => connection.transactional(body),
     clear: () => clear(em, transaction),
     flush: () => em.flush(),

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 /** The scope of `onceIn()`. Another language can store a result that exceeds MySQL's packet in hexadecimal. */
 import { createHash } from 'node:crypto';
+import type { Limit } from '../limit';
 import { firstRow } from './drivers';
 import { hexOf, type Mark } from './mark';
 import { codeOf, messageOf } from './refusals';
@@ -11,8 +12,8 @@ import { run } from './statements';
 export class OnceScope extends Scope {
   readonly #mark: Mark;
 
-  constructor(session: Session, mark: Mark, wait: number) {
-    super(session, { stamps: [], mark, wait });
+  constructor(session: Session, mark: Mark, limit: Limit) {
+    super(session, { stamps: [], mark, limit });
     this.#mark = mark;
   }
 

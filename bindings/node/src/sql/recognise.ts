@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: MIT
 /** Finds out which library an object belongs to. */
 import { HoldfastError } from '../error';
-import { warnOnce } from '../warning';
 import { driverSession } from './drivers';
 import { librarySession } from './libraries';
 import { isEntityManager, mikroOrmSession } from './mikro-orm';
@@ -42,7 +41,8 @@ export function adapt<T extends object>(
   }
   checkHooks(hooks);
   if (isEntityManager(transaction) && !hooks.clear) {
-    warnOnce('adapted MikroORM', "MikroORM's identity map can lose updates; pass its entity manager without adapt()");
+    const remedy = 'pass its entity manager without adapt()';
+    throw new HoldfastError('HF_EINVALID', `MikroORM's identity map could lose updates; ${remedy}`);
   }
   const clear = () => hooks.clear?.();
   const flush = () => hooks.flush?.();

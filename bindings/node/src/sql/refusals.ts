@@ -14,8 +14,8 @@ const CONFLICT = /^(40001|40P01|1213|1020|LK008)$/;
 const NO_TRANSACTION = 'no transaction is open, or the work has ended it';
 const NAME_IN_USE = 'another transaction uses this name, and is slow or frozen';
 const TAKE_OVER =
-  'if take-over is off, holdfast_take_over() lets the next holder of a lock end it; if it is on, ' +
-  'lock a name beside each key, or end that transaction by hand: see docs/operation/take-over.md';
+  'if that transaction is stuck, end it by hand, or let holdfast_take_over() end the silent holders of transaction ' +
+  'locks: see docs/operation/take-over.md';
 
 const REFUSALS: [codes: RegExp, code: string, remedy?: string][] = [
   [/^LK00[125]$/, 'HF_STALE'],

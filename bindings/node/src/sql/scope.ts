@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MIT
 /** The routines holdfast_open and holdfast_close, between which the server enforces a guard and a mark. */
 import { HoldfastError } from '../error';
-import { DEFAULT_KEEP, hexOf, resultIn, type Mark } from './mark';
+import type { Limit } from '../limit';
+import { hexOf, KEEP_MAX, resultIn, type Mark } from './mark';
 import { runWithResult } from './packet';
 import { hasLibraryEnded, type Session } from './session';
 import { findAnswer, newNonce, run, unknownAnswer } from './statements';
@@ -12,8 +13,7 @@ export type Answer = string | undefined;
 export interface Terms {
   stamps: readonly string[];
   mark?: Mark;
-  /** The longest wait for another transaction, in whole milliseconds. */
-  wait: number;
+  limit: Limit;
 }
 
 /** The statements are literals in ASCII, so no charset, SQL mode or syntax for parameters can change them. */
@@ -77,9 +77,9 @@ export class Scope {
   }
 
   #literals(): string {
-    const { stamps, mark, wait } = this.terms;
+    const { stamps, mark, limit } = this.terms;
     const texts = [this.nonce, stamps.toSorted().join(','), this.#key, mark?.digest];
-    return [...texts.map((text) => `'${text || '-'}'`), mark?.keep ?? DEFAULT_KEEP, wait].join(', ');
+    return [...texts.map((text) => `'${text || '-'}'`), mark?.keep ?? KEEP_MAX, limit.inDatabase].join(', ');
   }
 }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MIT
 /** What Holdfast needs to know about the object of a database library. */
+import { HoldfastError } from '../error';
 
 /** The kind of server. MariaDB counts as `mysql`. */
 export type Dialect = 'postgresql' | 'mysql';
@@ -36,7 +37,11 @@ export interface Session extends Hooks {
   readonly timesOut?: boolean;
   /** The library's savepoints look like its transactions. Only the server can tell them apart. */
   readonly hidesSavepoints?: boolean;
+  /** The library begins a transaction even on a connection that has one, which only the server can tell. */
+  readonly beginsBlindly?: boolean;
   readonly usesPostgresJs?: boolean;
+  /** Names the option, if one makes the library answer all queries from a cache. */
+  readonly resultCache?: string;
   /** Sends SQL without parameters, and returns a promise of the library's own form of the response. */
   send(sql: string): unknown;
   /** Whether no transaction is open, as far as the client knows. It is missing or undefined if the client does not. */
@@ -47,6 +52,15 @@ export interface Session extends Hooks {
 
 export function hasLibraryEnded(session: Session): boolean {
   return session.kind === 'library' && session.isIdle?.() === true;
+}
+
+export function refuseResultCache({ resultCache }: Session): void {
+  if (!resultCache) return;
+  throw new HoldfastError(
+    'HF_ETRANSACTION',
+    `${resultCache} can answer a read under a lock with an old row, so an update could be lost; turn it off and ` +
+      'give single queries the option cache, or lock through a second instance of the library without it',
+  );
 }
 
 export function isObject(value: unknown): value is Record<PropertyKey, unknown> {

@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: MIT
 /** One call of `begin`, which is the application's code, and so is not trusted. */
 import { hasCode, HoldfastError } from '../error';
+import { monotonicNow } from '../lease';
+import { DEFAULT_WAIT } from '../limit';
 import { serveOverdue } from '../lock-in/look';
 import { noteTakeOver, watchTakeOvers, type Waiter } from '../metrics/take-overs';
-import { DEFAULT_WAIT } from '../sql/mark';
+import { surviveEnd } from '../sql/connection';
 import { transactionOf } from '../sql/recognise';
 import { codeOf, findServerError, messageOf, translateConflict, translateRefusal } from '../sql/refusals';
 import { nested, type Terms } from '../sql/scope';
-import type { Hooks, Session } from '../sql/session';
+import { refuseResultCache, type Hooks, type Session } from '../sql/session';
 import { mayAutocommit } from '../sql/statements';
 import { within } from '../timers';
 import type { Transactor } from './begin';
@@ -58,6 +60,7 @@ export class Attempt {
   readonly #receipt = Object.freeze({});
   readonly #afterEnd: Enclosing['afterEnd'] = [];
   readonly #overlap = new Overlap();
+  readonly #began = monotonicNow();
   /** `calling` lasts until `begin` returns its promise, and `waiting` until that has settled. */
   #stage: 'calling' | 'waiting' | 'over' = 'calling';
   #body?: Promise<Outcome>;
@@ -181,7 +184,8 @@ export class Attempt {
     try {
       return await scope.open();
     } catch (error) {
-      if (session.dialect === 'mysql') noteTakeOver(this.#waiter, messageOf(error));
+      const hasTakenOver = session.dialect === 'mysql' && noteTakeOver(this.#waiter, messageOf(error));
+      if (hasTakenOver) this.#terms.limit.allowForTakeOver();
       throw error;
     } finally {
       stopWatching();
@@ -193,12 +197,14 @@ export class Attempt {
     if (this.#stage === 'calling') throw nested('begin has called its function without beginning a transaction');
     this.#session = transactionOf(transaction);
     if (this.#session.role === 'savepoint') throw nested('begin has set a savepoint in an open transaction');
+    if (this.#terms.stamps.length > 0) refuseResultCache(this.#session);
+    if (!this.#transactor.isOwn) surviveEnd(this.#session);
     return this.#session;
   }
 
   #newScope(session: Session): OuterScope {
     if (session.dialect === 'mysql') return new MysqlScope(session, this.#terms, this.#transactor);
-    return new PostgresqlScope(session, this.#terms, this.#pipeline);
+    return new PostgresqlScope(session, this.#terms, this.#began, this.#pipeline);
   }
 
   async #workAndClose(transaction: unknown, session: Session, scope: OuterScope): Promise<Outcome> {

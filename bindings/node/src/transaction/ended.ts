@@ -5,8 +5,7 @@ import { codeOf, messageOf } from '../sql/refusals';
 
 export const SHORTEST_SILENCE = 1000;
 
-const NOTE =
-  'if take-over is on, it may have ended this transaction because it was silent: see docs/operation/take-over.md';
+const NOTE = 'take-over may have ended this transaction because it was silent: see docs/operation/take-over.md';
 
 /** The last two are the numbers of the driver mariadb. */
 const SERVER_CODES = /^(57P01|0800[0367]|1927|2006|2013|45009|45013)$/;

@@ -2,12 +2,13 @@
 /** The order of a transaction: lock, begin, open, work, close, commit, release. */
 import type { JsonOption, Result } from '../as-json';
 import { hasCode, HoldfastError } from '../error';
+import { Limit } from '../limit';
 import { withoutStore, type Meter } from '../metrics/meter';
 import { outcomeOfTransaction } from '../metrics/outcomes';
+import { checkStoreNames, quote } from '../names';
 import type { PeriodMark } from '../protocol';
 import { decodeResult, encodeAsJson, encodeExactly, RESULT_MAX } from '../result';
-import { warnIfAborted } from '../signals';
-import { DEFAULT_WAIT, digestOf, finiteKeep, STORE_KEEP_MAX, wholeWait } from '../sql/mark';
+import { digestOf, finiteKeep, STORE_KEEP_MAX } from '../sql/mark';
 import { nested, type Terms } from '../sql/scope';
 import type { Hooks } from '../sql/session';
 import { sleep } from '../timers';
@@ -16,7 +17,7 @@ import { transactorOf, type Transactor } from './begin';
 import { enclosingWork } from './context';
 import { keepingAlive } from './keep-alive';
 import { Locks, type Done, type Locker } from './locks';
-import { checkNames, checkOptions, invalid, type Options } from './options';
+import { checkOptions, invalid, type Options } from './options';
 import type {
   Begin,
   ConnectionOf,
@@ -37,6 +38,7 @@ interface Call {
   transactor: Transactor;
   work: TransactionWork<unknown, unknown>;
   options: Options;
+  limit: Limit;
   tally: Tally;
 }
 
@@ -81,11 +83,12 @@ export async function runTransaction(
   const tally = { meter: locker?.meter ?? withoutStore, hasLostLock: false };
   const isNested = enclosingWork.getStore()?.isRunning;
   try {
-    const names = checkNames(givenNames);
+    const names = checkStoreNames(givenNames);
     if (typeof work !== 'function') throw invalid('the work must be a function, which follows begin');
     checkOptions(options, names, locker !== undefined);
     if (isNested) throw nested('this call comes from the work of another transaction()');
-    const call = { locker, names, work: work as Call['work'], options: { ...options }, tally };
+    const limit = new Limit(options.wait);
+    const call = { locker, names, work: work as Call['work'], options: { ...options }, limit, tally };
     const { stored, value, isRepeat } = await withRetries({ ...call, transactor: await transactorOf(begin) });
     const result = stored ? decodeResult(stored, call.options.json) : value;
     tally.meter.countTransaction(isRepeat ? 'repeated' : 'committed');
@@ -98,17 +101,16 @@ export async function runTransaction(
 }
 
 async function withRetries(call: Call): Promise<Outcome> {
-  const { retries = 0, signal, interrupt } = call.options;
+  const { retries = 0, signal } = call.options;
   for (let retry = 0; ; retry++) {
     signal?.throwIfAborted();
-    interrupt?.throwIfAborted();
     try {
       return await withLocks(call);
     } catch (error) {
       if (!hasCode(error, 'HF_STALE', 'HF_RETRY') || retry === retries) throw error;
       countRetry(call.tally, error);
     }
-    await sleep(Math.random() * Math.min(FIRST_PAUSE * 2 ** retry, PAUSE_MAX));
+    await sleep(Math.random() * Math.min(FIRST_PAUSE * 2 ** retry, PAUSE_MAX, call.limit.left));
   }
 }
 
@@ -122,11 +124,13 @@ async function withLocks(call: Call): Promise<Outcome> {
   const locks = new Locks();
   let outcome: Outcome | undefined;
   try {
-    const acquired = call.locker && locks.acquire(call.locker, call.names, call.options);
+    const acquired = call.locker && locks.acquire(call.locker, call.names, call.options, call.limit);
     const done = await (acquired && keepingAlive(call.transactor.connection, acquired));
     if (done) return await confirm(call, done);
-    const terms = termsOf(call.options, locks.stamps, locks.periodMark);
-    outcome = await withReopenings(call, terms, (tx, hooks) => perform(call, locks, tx, hooks));
+    const terms = termsOf(call, locks.stamps, locks.periodMark);
+    outcome = await withReopenings(call, terms, (tx, hooks) =>
+      call.limit.excluding(() => perform(call, locks, tx, hooks)),
+    );
     return outcome;
   } finally {
     call.tally.hasLostLock = !outcome && locks.isAnyLost;
@@ -137,15 +141,16 @@ async function withLocks(call: Call): Promise<Outcome> {
 /** The store's mark may stem from another database or a plain `once()`, so this database must have the mark too. */
 async function confirm(call: Call, { stored, periodMark }: Done): Promise<Outcome> {
   if (!periodMark) return { stored, isRepeat: true };
-  const terms = termsOf(call.options, [], periodMark);
+  const terms = termsOf(call, [], periodMark);
   return withReopenings(call, terms, () => Promise.reject(doneElsewhere(call.options)));
 }
 
-function doneElsewhere({ key }: TransactionOptions): HoldfastError {
+function doneElsewhere({ key = '' }: TransactionOptions): HoldfastError {
   return new HoldfastError(
     'HF_MISMATCH',
-    `the store has this period of ${key} as done, but this database has no mark of it; give each database and each ` +
-      `plain once() its own key. After a restore of the database, 'holdfast break ${key}' lets the period run again`,
+    `the store has this period of ${quote(key)} as done, but this database has no mark of it; give each database ` +
+      "and each plain once() its own key. After a restore of the database, 'holdfast break' with that name lets the " +
+      'period run again',
   );
 }
 
@@ -167,14 +172,13 @@ async function withReopenings(call: Call, terms: Terms, work: Work): Promise<Out
   }
 }
 
-function termsOf(options: TransactionOptions, stamps: string[], periodMark: PeriodMark | undefined): Terms {
-  const { key, request, wait = DEFAULT_WAIT } = options;
-  const terms = { stamps, wait: wholeWait(wait) };
-  if (key === undefined) return terms;
+function termsOf({ options, limit }: Call, stamps: string[], periodMark: PeriodMark | undefined): Terms {
+  const { key, request } = options;
+  if (key === undefined) return { stamps, limit };
   const keep = Math.ceil(finiteKeep(options.keep));
   const mark = { key, keep, digest: digestOf(request), ...periodMark };
-  if (keep > STORE_KEEP_MAX) mark.keep = Math.max(mark.keep, keep);
-  return { ...terms, mark };
+  if (options.keep && keep > STORE_KEEP_MAX) mark.keep = Math.max(mark.keep, keep);
+  return { stamps, limit, mark };
 }
 
 async function perform({ work, options, tally }: Call, locks: Locks, tx: unknown, hooks: Hooks): Promise<Outcome> {
@@ -187,7 +191,6 @@ async function perform({ work, options, tally }: Call, locks: Locks, tx: unknown
   };
   try {
     const value = await enclosingWork.run(state, () => locks.perform(workWithHooks, options));
-    warnIfAborted(options.signal, options.key ?? 'a transaction');
     if (options.key !== undefined) return { stored: encode(value, options) };
     return { value: options.json ? decodeResult(encodeAsJson(value)) : value };
   } finally {

@@ -4,15 +4,17 @@ import { checkStamps } from '../database';
 import { HoldfastError } from '../error';
 import type { Grant } from '../grant';
 import { monotonicNow } from '../lease';
+import type { Limit } from '../limit';
 import type { Meter } from '../metrics/meter';
 import type { Holdings } from '../nesting';
 import type { LockOptions, OnceOptions } from '../options';
 import type { PeriodMark } from '../protocol';
 import { fitIntoStore } from '../result';
+import { refuseAbortedWork } from '../signals';
 import { STORE_KEEP_MAX } from '../sql/mark';
 import type { TransactionContext, TransactionOptions } from './types';
 
-/** The store's word that the work is done. It has no `periodMark` if the period is over. */
+/** The store's word that the work is done. It has no `periodMark` if the database may have forgotten the period. */
 export interface Done {
   stored: Buffer;
   periodMark?: PeriodMark;
@@ -34,20 +36,19 @@ export class Locks {
   #lockedAt = 0;
 
   /** Returns the store's result if the period's work is done. `release()` must follow, even after an error. */
-  async acquire(locker: Locker, names: string[], options: TransactionOptions): Promise<Done | undefined> {
+  async acquire(locker: Locker, names: string[], options: TransactionOptions, limit: Limit): Promise<Done | undefined> {
     const { key, request, every, zone, offset, period } = options;
     const keep = options.keep && Math.min(options.keep, STORE_KEEP_MAX);
-    const { signal, interrupt, wait = Infinity, fair, lease, unattended, maxHold, minHold, note } = options;
-    const ofMutex = { signal, interrupt, wait, fair, lease, unattended, maxHold, minHold, note };
+    const { signal, fair, lease, unattended, maxHold, minHold, note } = options;
+    const ofMutex = { signal, wait: limit.left, fair, lease, unattended, maxHold, minHold, note };
     this.#holdings = locker.holdings;
     let others = names;
     if (key !== undefined && every !== undefined) {
-      const began = monotonicNow();
       const found = await locker.lockOnce(key, { ...ofMutex, request, keep, every, zone, offset, period });
       if ('stored' in found) return found;
       this.#ofPeriod = found;
       others = names.filter((name) => name !== key);
-      ofMutex.wait = Math.max(wait - (monotonicNow() - began), 0);
+      ofMutex.wait = limit.left;
     }
     if (others.length > 0) this.#ofNames = await locker.lock(others, ofMutex);
     this.#lockedAt = monotonicNow();
@@ -75,20 +76,19 @@ export class Locks {
 
   /** Runs the work under the grants. It rejects if the work may have stopped early, so that nothing commits. */
   async perform(work: (context: TransactionContext) => unknown, options: TransactionOptions): Promise<unknown> {
-    const { interrupt } = options;
     const grants = this.#grants;
     let signal: AbortSignal | undefined; // only work that has taken the signal can have stopped because of a loss
     const context = {
       period: this.#ofPeriod?.period,
       get signal() {
-        signal ??= signalOf(grants, interrupt);
+        signal ??= signalOf(grants, options.signal);
         return signal;
       },
     };
-    interrupt?.throwIfAborted();
+    options.signal?.throwIfAborted();
     const began = monotonicNow();
     const value = await this.#inHoldings(grants, () => work(context));
-    interrupt?.throwIfAborted();
+    refuseAbortedWork(options.signal);
     if (!signal?.aborted) return value;
     const isOutOfTime = [options.lease, options.maxHold].some((limit) => limit && this.#hasUsedUp(limit, began));
     throw cutShort(signal.reason, isOutOfTime);
@@ -114,9 +114,9 @@ export class Locks {
   }
 }
 
-/** The signal of a grant already follows `interrupt`. */
-function signalOf(grants: Grant[], interrupt: AbortSignal | undefined): AbortSignal {
-  if (grants.length === 0 && interrupt) return interrupt;
+/** The signal of a grant already follows that of the caller. */
+function signalOf(grants: Grant[], ofCaller: AbortSignal | undefined): AbortSignal {
+  if (grants.length === 0 && ofCaller) return ofCaller;
   return AbortSignal.any(grants.map((grant) => grant.signal));
 }
 

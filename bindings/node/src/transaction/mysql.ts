@@ -4,11 +4,12 @@
  * tables.
  */
 import { beforeEnd } from '../sql/before-end';
+import { isSweepDue, SWEEP, sweepSometimes } from '../sql/chores';
 import { connectionOf } from '../sql/connection';
 import { codeOf } from '../sql/refusals';
 import { Scope, type Answer, type Terms } from '../sql/scope';
 import { hasLibraryEnded, type Session } from '../sql/session';
-import { tryToRun, unknownAnswer } from '../sql/statements';
+import { END_TRANSACTION, tryToRun, unknownAnswer } from '../sql/statements';
 import type { Transactor } from './begin';
 import type { Ending, OuterScope } from './commit';
 
@@ -43,6 +44,7 @@ export class MysqlScope extends Scope implements OuterScope {
     try {
       const answer = await this.call(`holdfast_confirm('${this.nonce}')`, 'committed', session);
       if (answer !== 'committed') throw unknownAnswer('holdfast_confirm', answer);
+      if (isSweepDue(session)) await tryToRun(session, END_TRANSACTION, SWEEP);
       return answer;
     } catch (error) {
       if (codeOf(error) === 'LK013') return 'rolled back';
@@ -74,6 +76,7 @@ export class MysqlScope extends Scope implements OuterScope {
   protected override async sendClose(result: string): Promise<Answer> {
     const answer = await this.call(`holdfast_end('${this.nonce}', '${result}', ${this.#needsWitness})`, 'closed');
     this.#stopWatching?.();
+    if (!this.#needsWitness) await sweepSometimes(this.session);
     return answer;
   }
 

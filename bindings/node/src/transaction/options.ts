@@ -3,15 +3,15 @@
 import { types } from 'node:util';
 import { checkJsonOption, type JsonOption } from '../as-json';
 import { HoldfastError } from '../error';
+import { checkKey, checkText } from '../names';
 import { checkSignal } from '../signals';
-import { checkKey, checkText, finiteKeep, KEEP_MAX } from '../sql/mark';
-import { warnOnce } from '../warning';
+import { finiteKeep, KEEP_MAX } from '../sql/mark';
 import type { TransactionOptions } from './types';
 
 const KEEP_MIN = 100;
 const UNDEFINED_KEY =
-  'transaction() has got a key that is undefined, so its work runs at each call, and not only once; ' +
-  'check where the key comes from, or leave the option key out';
+  'the key is undefined, so the work would run at each call, and not only once; check where the key comes from, or ' +
+  'leave the option key out';
 
 export type Options = TransactionOptions & JsonOption;
 
@@ -22,7 +22,6 @@ const NEEDS: Record<keyof Options, 'nothing' | 'a key' | 'a lock' | 'a store and
   wait: 'nothing',
   retries: 'nothing',
   signal: 'nothing',
-  interrupt: 'nothing',
   request: 'a key',
   keep: 'a key',
   fair: 'a lock',
@@ -37,30 +36,19 @@ const NEEDS: Record<keyof Options, 'nothing' | 'a key' | 'a lock' | 'a store and
   period: 'every',
 };
 
-export function checkNames(names: unknown): string[] {
-  const list = typeof names === 'string' ? [names] : names;
-  if (!Array.isArray(list) || !list.every((name) => typeof name === 'string')) {
-    throw invalid('the names must be a string or an array of strings; for a key alone, pass []');
-  }
-  for (const name of list) checkText('name', name);
-  return [...list];
-}
-
 /** The agent checks the values of the options for locks and periods. */
 export function checkOptions(options: Options, names: string[], hasStore: boolean): void {
   if (Object.prototype.toString.call(options) !== '[object Object]') {
     throw invalid('the options must be an object, such as { key, wait }');
   }
+  if ('key' in options && options.key === undefined) throw invalid(UNDEFINED_KEY);
   if (names.length === 0 && options.key === undefined) throw invalid('transaction() needs a name to lock, or a key');
+  checkSignal(options);
   checkThatAllApply(options, names, hasStore);
   checkMark(options);
   checkJsonOption(options.json);
-  const { wait = 0, retries = 0, signal, interrupt } = options;
-  if (typeof wait !== 'number' || !(wait >= 0)) throw invalid('wait must be a number of milliseconds, from 0');
+  const { retries = 0 } = options;
   if (!Number.isSafeInteger(retries) || retries < 0) throw invalid('retries must be a whole number, from 0');
-  checkSignal('signal', signal);
-  checkSignal('interrupt', interrupt);
-  if ('key' in options && options.key === undefined) warnOnce('undefined key', UNDEFINED_KEY);
 }
 
 function checkThatAllApply(options: Options, names: string[], hasStore: boolean): void {

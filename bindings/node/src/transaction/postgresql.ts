@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MIT
 /** The scope of a whole transaction on PostgreSQL, which can tell the outcome of a transaction by its id. */
+import { monotonicNow } from '../lease';
 import { nested, Scope, type Answer, type Terms } from '../sql/scope';
 import type { Session } from '../sql/session';
 import { findAnswer, run, unknownAnswer } from '../sql/statements';
@@ -10,6 +11,7 @@ import { watchCommit, type CommitWatch } from './watch';
 /** A transaction holds a lock on its own id, and one more for each savepoint under which it has written. */
 const OWN_IDS = "SELECT count(*) FROM pg_locks WHERE pid = pg_backend_pid() AND locktype = 'transactionid'";
 const PLACE = "CASE WHEN pg_is_in_recovery() THEN ' on a replica' ELSE '' END";
+const AGE = 'floor(1000 * extract(epoch FROM clock_timestamp() - now()))';
 const ENDINGS = new Map<Answer, Ending>([
   ['committed', 'committed'],
   ['committed on a replica', 'committed'],
@@ -19,11 +21,14 @@ const ENDINGS = new Map<Answer, Ending>([
 
 export class PostgresqlScope extends Scope implements OuterScope {
   readonly #pipeline?: Pipeline;
+  /** The time before `begin` was called. */
+  readonly #began: number;
   #watch?: CommitWatch;
   #id?: string;
 
-  constructor(session: Session, terms: Terms, pipeline?: Pipeline) {
+  constructor(session: Session, terms: Terms, began: number, pipeline?: Pipeline) {
     super(session, terms);
+    this.#began = began;
     this.#pipeline = pipeline;
   }
 
@@ -49,11 +54,21 @@ export class PostgresqlScope extends Scope implements OuterScope {
     if (this.#pipeline) {
       return findAnswer(await this.#pipeline.beginAndRun(`SELECT holdfast_open(${literals})`), this.nonce);
     }
+    if (this.session.beginsBlindly) return this.#openUnlessOlder(literals);
     if (!this.session.hidesSavepoints) return super.sendOpen(literals);
     const unlessNested = `CASE WHEN (${OWN_IDS}) > 1 THEN 'hf1:${this.nonce}:nested' ELSE state END`;
     const answer = await this.select(`(SELECT ${unlessNested} FROM holdfast_open(${literals}) AS state)`);
     if (answer === 'nested') throw nested('begin has set a savepoint in a transaction that is already open');
     return answer;
+  }
+
+  /** A transaction that is older than the call of `begin` is the caller's. The hundredth allows for a clock's drift. */
+  async #openUnlessOlder(literals: string): Promise<Answer> {
+    const answer = await this.select(`(SELECT state || ' ' || ${AGE} FROM holdfast_open(${literals}) AS state)`);
+    const [state, age] = answer?.split(' ') ?? [];
+    if (Number(age) > 1.01 * (monotonicNow() - this.#began) + 1)
+      throw nested("begin's connection had an open transaction");
+    return state;
   }
 
   protected override async sendClose(result: string): Promise<Answer> {

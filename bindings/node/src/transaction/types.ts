@@ -47,7 +47,7 @@ export type ConnectionOf<D> = D extends { totalCount: number; connect(done: (...
 /** What the work can learn about its locks. */
 export interface TransactionContext {
   /**
-   * Aborts at a loss, at the release, and when the option `interrupt` aborts. Its reasons are those of `Grant.signal`.
+   * Aborts at a loss, at the release, and when the option `signal` aborts. Its reasons are those of `Grant.signal`.
    * The guard keeps the data right after a loss, so the work need not watch this signal.
    *
    * Work that has read this property may have stopped early at a loss. Such work is therefore rolled back after a
@@ -67,7 +67,10 @@ export type TransactionWork<Tx, T> = (transaction: Tx, context: TransactionConte
 
 /** The options of `transaction()` that need no store. Times are in milliseconds. */
 export interface KeyOptions {
-  /** The work is done once for this key, of 1 to 2,048 bytes in UTF-8. Later callers get the first result. */
+  /**
+   * The work is done once for this key, of 1 to 2,048 bytes in UTF-8. Later callers get the first result.
+   * A key that is `undefined` is refused.
+   */
   key: string;
   /**
    * Binds the key to this content, such as the body of an HTTP request. A later caller with the same key but other
@@ -75,13 +78,14 @@ export interface KeyOptions {
    */
   request?: string | Uint8Array;
   /**
-   * How long the work stays done. After this time, a call runs the work again. The default is a day, and the least is
-   * 100. `Infinity` keeps the mark for ever.
+   * How long the work stays done. After this time, a call runs the work again. The least is 100. By default the work
+   * stays done for ever. With `every`, a mark outlasts its period, and this option can only make it last longer.
    */
   keep?: number;
   /**
-   * The longest wait for the locks, by default without a limit. It is also the longest wait for another transaction in
-   * the database, by default 10,000. After either, the call rejects with `HF_BUSY`.
+   * Limits the sum of the call's waits: for the locks, for other transactions in the database, and over retries. The
+   * work's own time does not count. After this time, the call rejects with `HF_BUSY`. By default, the wait for the
+   * locks has no limit, and each wait in the database lasts at most 10,000.
    */
   wait?: number;
   /**
@@ -89,13 +93,11 @@ export interface KeyOptions {
    * pause. The work may then run more than once, but commits only once. The default is 0.
    */
   retries?: number;
-  /** Ends the wait for the locks, and prevents further tries. It does not end a transaction that has begun. */
-  signal?: AbortSignal;
   /**
-   * Like `signal`, but it also aborts the `signal` of the work's context. Work that returns after the abort may be
-   * incomplete, so it is rolled back, and the call rejects with the signal's reason.
+   * Ends the wait for the locks, prevents further tries, and aborts the `signal` of the work's context. Work that
+   * returns after the abort may be incomplete, so it is rolled back, and the call rejects with the signal's reason.
    */
-  interrupt?: AbortSignal;
+  signal?: AbortSignal;
 }
 
 /** The options of `Store.transaction()`. Times are in milliseconds. */

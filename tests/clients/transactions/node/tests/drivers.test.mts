@@ -85,7 +85,7 @@ withLibraries((library, target) => {
     await library.transact(async (tx) => {
       await refused(onceIn(tx, key, () => ({ id: 5n })), 'HF_RESULT_LOST', /result\.id is a BigInt.*json: true/);
       assert.deepEqual(await onceIn(tx, newName(), () => ({ id: 5n }), { json: true }), { id: '5' });
-      assert.deepEqual(await onceIn(tx, newName(), () => ({ mean: NaN })), { mean: null });
+      await refused(onceIn(tx, key, () => ({ mean: NaN })), 'HF_RESULT_LOST', /result\.mean is NaN.*json: true/);
       await refused(onceIn(tx, '\ud800', never), 'HF_EINVALID');
       await onceIn(tx, key, () => 'ran');
     });

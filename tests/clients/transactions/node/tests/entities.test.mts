@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test, type TestContext } from 'node:test';
 import { EntitySchema, LockMode, MikroORM, RequestContext, type Collection, type Options } from '@mikro-orm/core';
 import type { SqlEntityManager as Em } from '@mikro-orm/postgresql';
-import { installGuards, lockIn, onceIn } from 'holdfast-locks';
+import { adapt, installGuards, lockIn, onceIn, type Begin } from 'holdfast-locks';
 import { DataSource } from 'typeorm';
 import type { Target } from '../library.mjs';
 import { never, newName, query, refused, store, targets } from './bank.mjs';
@@ -242,14 +242,25 @@ for (const target of process.env.HF_QUICK ? targets.slice(0, 1) : targets) {
       assert.match(warnings.join(), /more than 100 entities/);
     });
 
-    test('a cache of all results gets a warning', async (t) => {
-      const warnings = warningsIn(t);
+    test('a lock refuses a cache of all results, and a key alone does not', async (t) => {
       const cached = await ormOf(target, { resultCache: { global: true } });
-      await cached.em.fork().transactional((em) => lockIn(em, newName())).finally(() => cached.close());
       const type = target.isMysql ? 'mysql' : 'postgres';
       const source = await new DataSource({ type, url: target.url, cache: { alwaysEnabled: true } }).initialize();
-      await source.transaction((manager) => lockIn(manager, newName())).finally(() => source.destroy());
-      assert.match(warnings.join(), /resultCache\.global.*cache\.alwaysEnabled/);
+      t.after(() => Promise.all([cached.close(), source.destroy()]));
+      await installGuards(source);
+      const begins = [(fn) => cached.em.fork().transactional(fn), (fn) => source.transaction(fn)] as Begin<object>[];
+      const refusal = ['HF_ETRANSACTION', /resultCache\.global|cache\.alwaysEnabled/] as const;
+      for (const begin of begins) {
+        const inTransaction = (work: (tx: object) => unknown) => store.transaction([], begin, work, { key: newName() });
+        await refused(store.transaction(newName(), begin, never), ...refusal);
+        await refused(inTransaction((tx) => lockIn(tx, newName(), never)), ...refusal);
+        await refused(inTransaction((tx) => store.withLock(newName(), (grant) => grant.guard(tx))), ...refusal);
+        await inTransaction(() => {});
+      }
+    });
+
+    test('an entity manager cannot be adapted without its hooks', () => {
+      assert.throws(() => adapt(newRequest(), 'mysql', never), { code: 'HF_EINVALID', message: /without adapt/ });
     });
   });
 }

@@ -11,13 +11,13 @@ type Work = (tx: object, context?: TransactionContext) => Promise<unknown>;
 withLibraries((library, target) => {
   const begin = beginOf(library);
   const forms: Record<string, (key: string, work: Work, interrupt?: AbortSignal) => Promise<unknown>> = {
-    'a lock': (name, work, interrupt) => store.transaction(name, begin, work, { interrupt }),
-    'a lock and a key': (key, work, interrupt) => store.transaction(key, begin, work, { key, interrupt }),
-    'a period': (key, work, interrupt) => store.transaction([], begin, work, { key, every: 'day', interrupt }),
-    'a key alone': (key, work, interrupt) => transaction(begin, work, { key, interrupt }),
+    'a lock': (name, work, interrupt) => store.transaction(name, begin, work, { signal: interrupt }),
+    'a lock and a key': (key, work, interrupt) => store.transaction(key, begin, work, { key, signal: interrupt }),
+    'a period': (key, work, interrupt) => store.transaction([], begin, work, { key, every: 'day', signal: interrupt }),
+    'a key alone': (key, work, interrupt) => transaction(begin, work, { key, signal: interrupt }),
     // The error is caught inside, so the enclosing transaction commits.
     'onceIn': async (key, work, interrupt) => {
-      const inner = (tx: object) => Promise.allSettled([onceIn(tx, key, () => work(tx), { interrupt })]);
+      const inner = (tx: object) => Promise.allSettled([onceIn(tx, key, () => work(tx), { signal: interrupt })]);
       const [outcome] = await store.transaction(key, begin, inner);
       if (outcome.status === 'rejected') throw outcome.reason;
     },

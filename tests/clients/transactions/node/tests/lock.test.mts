@@ -131,7 +131,7 @@ withLibrariesAt(banks, (library, target) => {
     const stopping = new AbortController();
     const work = (tx: object) => lockIn(tx, id).then(() => deposit(tx));
     const stop = (tx: object) => work(tx).then(() => stopping.abort());
-    const interrupted = transaction(beginOf(library), stop, { key: id, interrupt: stopping.signal });
+    const interrupted = transaction(beginOf(library), stop, { key: id, signal: stopping.signal });
     await assert.rejects(interrupted, { name: 'AbortError' });
     await expect(0);
     await transaction(beginOf(library), work, { key: id });
@@ -501,7 +501,7 @@ for (const target of banks) {
       await db.query(target.isMysql ? 'BEGIN' : 'BEGIN ISOLATION LEVEL REPEATABLE READ');
       await db.query('SELECT COUNT(*) FROM account');
       await hold(t, target, 'missed').then((commit) => commit());
-      await refused(lockIn(db, 'missed', never), 'HF_RETRY', /READ COMMITTED/);
+      await refused(lockIn(db, 'missed', never), 'HF_RETRY', /snapshot/);
     });
 
     test('it ends a silent holder that it waits for', async (t) => {

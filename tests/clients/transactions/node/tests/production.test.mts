@@ -10,9 +10,10 @@ import { beginOf, newName, query, refused, store, targets, withLibraries } from 
 withLibraries((library, target) => {
   test('a mark is kept for ever', async () => {
     const key = newName();
-    await store.transaction([], beginOf(library), () => 1, { key, keep: Infinity });
+    await store.transaction([], beginOf(library), () => 1, { key });
     await store.transaction([], beginOf(library), () => 1, { key, keep: Infinity, every: 'year' });
-    await library.transact((tx) => onceIn(tx, `${key}-joined`, () => 1, { keep: Infinity }));
+    await library.transact((tx) => onceIn(tx, `${key}-joined`, () => 1));
+    await store.transaction([], beginOf(library), () => 1, { key: `${key}-daily`, every: 'day' });
     const lasting = `SELECT 1 FROM holdfast_done WHERE name LIKE '${key}%' AND expires_at > '5000-01-01'`;
     assert.equal((await query(target, lasting)).length, 3);
   });

@@ -7,8 +7,8 @@ import { beforeEach } from 'node:test';
 import { allConnected } from './bank.mjs';
 
 const FILES = [
-  'metrics', 'begin', 'commit', 'drivers', 'entities', 'interrupt', 'libraries', 'lock', 'mysql', 'orms',
-  'transaction',
+  'metrics', 'begin', 'commit', 'defaults', 'drivers', 'entities', 'interrupt', 'libraries', 'lock', 'mysql',
+  'orms', 'transaction',
 ];
 
 async function load(): Promise<void> {

@@ -62,10 +62,10 @@ withLibraries((library, target) => {
     assert.equal(await store.withLock(name, repeat), 'paid');
   });
 
-  test('the store answers alone for a period that is over', async () => {
-    const [key, options] = [newName(), { every: 'day', period: '2020-02-29' }];
-    await store.once(key, () => 'mailed', options);
-    assert.equal(await store.transaction([], never, never, { ...options, key }), 'mailed');
+  test('a period that was made up is done once', async () => {
+    const options = { key: newName(), every: 'day', period: '2020-02-29' };
+    await store.transaction([], begin, () => 'mailed', options);
+    assert.equal(await store.transaction([], begin, never, options), 'mailed');
   });
 
   test('retries are bounded', async () => {

@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: MIT
+/** Shares the time of the option `wait` among all waits of one call. Times are in milliseconds. */
+import { HoldfastError } from './error';
+import { monotonicNow } from './lease';
+
+/** The longest wait in the database for a call without a limit. */
+export const DEFAULT_WAIT = 10_000;
+const WAIT_MAX = 1e11;
+const AFTER_TAKE_OVER = 1000;
+
+export class Limit {
+  #end: number;
+
+  constructor(wait: unknown = Infinity) {
+    if (typeof wait !== 'number' || !(wait >= 0)) {
+      throw new HoldfastError('HF_EINVALID', 'wait must be a number of milliseconds, from 0');
+    }
+    this.#end = monotonicNow() + wait;
+  }
+
+  /** It is Infinity for a call without a limit. */
+  get left(): number {
+    return Math.max(this.#end - monotonicNow(), 0);
+  }
+
+  /** The wait for another transaction, as the routines take it. */
+  get inDatabase(): number {
+    return this.#end === Infinity ? DEFAULT_WAIT : Math.min(Math.ceil(this.left), WAIT_MAX);
+  }
+
+  /** Runs work, whose time is no wait. */
+  async excluding<T>(work: () => Promise<T>): Promise<T> {
+    const began = monotonicNow();
+    try {
+      return await work();
+    } finally {
+      this.#end += monotonicNow() - began;
+    }
+  }
+
+  /** Leaves time for the rollback of a holder that take-over has just ended. */
+  allowForTakeOver(): void {
+    this.#end = Math.max(this.#end, monotonicNow() + AFTER_TAKE_OVER);
+  }
+}
