@@ -159,9 +159,12 @@ withLibrariesAt(mysqlBanks, (library, target, name) => {
       call = assert.rejects(lockIn(tx, id, () => ((isWorking = true), until(() => isOver).then(() => deposit(tx)))));
       return until(() => isWorking).then(() => Promise.reject(new RangeError()));
     }), RangeError);
-    // The server closes a hidden connection, and a pool of mysql2 needs a moment to see that.
-    if (['kysely', 'send'].includes(name)) await sleep(200);
-    await expect(0).finally(() => (isOver = true));
+    // The server closes a hidden connection, which its pool may hand out once more before it sees that.
+    const tryAgain = (error: unknown) => {
+      if (error instanceof assert.AssertionError || !['kysely', 'prisma', 'send'].includes(name)) throw error;
+      return false;
+    };
+    await until(() => expect(0).then(() => true, tryAgain)).finally(() => (isOver = true));
     await call;
     await expect(0);
   });
