@@ -155,9 +155,10 @@ END
 -- Rolls back, and begins a transaction in which a caller that ignores an error cannot write. In autocommit it does
 -- nothing, since nobody would end that transaction.
 CREATE PROCEDURE IF NOT EXISTS holdfast_abort()
-COMMENT 'revision 01'
+COMMENT 'revision 02'
 BEGIN
     DECLARE EXIT HANDLER FOR 31004 BEGIN END;
+    DECLARE CONTINUE HANDLER FOR 1178 BEGIN END; -- MariaDB refuses savepoints in a transaction that has read an Aria table
 
     CALL holdfast_need_transaction();
     ROLLBACK AND NO CHAIN NO RELEASE;
@@ -834,6 +835,7 @@ BEGIN
         IF failure IN (1020, 1205, 1213) AND @@autocommit THEN
             BEGIN
                 DECLARE EXIT HANDLER FOR 31004 START TRANSACTION READ ONLY; -- so that a statement on its way cannot commit by itself
+                DECLARE EXIT HANDLER FOR 1178 BEGIN END; -- the transaction is open, and has read an Aria table
                 CALL holdfast_need_transaction();
             END;
         END IF;
@@ -1131,9 +1133,9 @@ SELECT COALESCE(REGEXP_REPLACE(CAST(JSON_ARRAYAGG(IF(is_outdated, CONCAT('(', na
                                '[^<>(),a-z0-9_]', LEFT('-', 0)), '-')
 FROM (SELECT CONVERT(routine_name USING ascii) AS name,
              CONCAT(routine_comment, '.') < 'revision 01' AND SUBSTR(routine_name, 10) IN (
-                 'abort', 'guard', 'close', 'undo', 'open', 'confirm', 'end', 'lock')
+                 'guard', 'close', 'undo', 'open', 'confirm', 'end', 'lock')
              OR CONCAT(routine_comment, '.') < 'revision 02' AND SUBSTR(routine_name, 10) IN (
-                 'check_schema', 'take_over', 'end_silent', 'join', 'write_mark', 'begin', 'begin_work', 'prune') AS is_outdated
+                 'check_schema', 'abort', 'take_over', 'end_silent', 'join', 'write_mark', 'begin', 'begin_work', 'prune') AS is_outdated
       FROM information_schema.routines
       WHERE routine_schema = DATABASE() AND routine_type = 'PROCEDURE' AND LEFT(routine_name, 9) = 'holdfast_'
       UNION ALL

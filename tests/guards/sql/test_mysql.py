@@ -33,3 +33,14 @@ def test_ignoring_a_lock_timeout_does_not_help(old: Session, new: Session) -> No
         old("guard", stamp(1))
     with refused("READ ONLY"):
         old.deposit()
+
+
+def test_a_failed_close_rolls_back_after_a_read_of_an_aria_table(new: Session) -> None:
+    new("CREATE TABLE IF NOT EXISTS rates (id INT) /*M! ENGINE = Aria */")
+    new.begin()
+    new("SELECT * FROM rates")
+    new.deposit()
+    with refused("LK010"):
+        new("undo", "0" * 32, "-")
+    new("COMMIT")
+    assert new.balance() == 0

@@ -21,9 +21,10 @@ END
 -- Rolls back, and begins a transaction in which a caller that ignores an error cannot write. In autocommit it does
 -- nothing, since nobody would end that transaction.
 CREATE PROCEDURE IF NOT EXISTS holdfast_abort()
-COMMENT 'revision 01'
+COMMENT 'revision 02'
 BEGIN
     DECLARE EXIT HANDLER FOR 31004 BEGIN END;
+    DECLARE CONTINUE HANDLER FOR 1178 BEGIN END; -- MariaDB refuses savepoints in a transaction that has read an Aria table
 
     CALL holdfast_need_transaction();
     ROLLBACK AND NO CHAIN NO RELEASE;

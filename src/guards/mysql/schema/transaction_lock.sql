@@ -79,6 +79,7 @@ BEGIN
         IF failure IN (1020, 1205, 1213) AND @@autocommit THEN
             BEGIN
                 DECLARE EXIT HANDLER FOR 31004 START TRANSACTION READ ONLY; -- so that a statement on its way cannot commit by itself
+                DECLARE EXIT HANDLER FOR 1178 BEGIN END; -- the transaction is open, and has read an Aria table
                 CALL holdfast_need_transaction();
             END;
         END IF;
