@@ -36,6 +36,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.jdbc.datasource.DataSourceUtils;
 import org.springframework.jdbc.support.JdbcTransactionManager;
+import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.support.TransactionTemplate;
 
 /** Each kind of guard against the caches and the delayed writes of Hibernate, under open-in-view. */
@@ -207,7 +208,10 @@ class HibernateTest extends Bank {
     @Test
     void aSecondJoinKeepsTheWorkOfTheFirst() throws Exception {
         String other = newAccount();
-        guarded("join", () -> {
+        TransactionTemplate readCommitted = new TransactionTemplate(JPA.manager());
+        readCommitted.setIsolationLevel(TransactionDefinition.ISOLATION_READ_COMMITTED);
+        readCommitted.execute(status -> {
+            GUARDS.join(STORE, id);
             account().balance++;
             GUARDS.join(STORE, other);
             return ENTITIES.find(Account.class, other).balance++;
