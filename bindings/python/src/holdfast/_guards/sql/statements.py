@@ -43,7 +43,10 @@ _TEXT = {
 }
 
 # By statement and position: the expression that a server evaluates in place of a parameter.
-_EXPRESSIONS = {"mark": {0: _TEXT}}
+_EXPRESSIONS = {
+    "mark": {0: _TEXT},
+    "lock": {0: {"postgresql": "CAST({} AS text)"}},  # an old schema would take a literal for an array
+}
 
 
 @functools.cache
@@ -62,7 +65,7 @@ def parameters_of(dialect: str, name: str, values: Sequence[object]) -> tuple[ob
     parameters = list(values)
     for position, expression in _EXPRESSIONS.get(name, {}).items():
         value = parameters[position]
-        if dialect in expression and isinstance(value, (str, bytes)):
+        if expression is _TEXT and dialect in expression and isinstance(value, (str, bytes)):
             parameters[position] = to_bytes(value).hex()
     return tuple(parameters)
 
