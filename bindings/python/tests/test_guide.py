@@ -41,11 +41,11 @@ def run_behind_a_holder(store, name, code, meanwhile):
 
 
 def test_the_first_lock_keeps_a_second_caller_out(holdfast_store):
-    code, log = recipe("checkout"), []
-    with holdfast_store.lock("order:1001", note="a rival"):
+    code, log = recipe("still held by"), []
+    with holdfast_store.lock("order:1001"):
         run(code.replace("timeout=5", "timeout=0.1"), log)
     run(code, log)
-    assert log[0].endswith("for a rival") and log[1:] == ["one at a time"]
+    assert log[0].startswith("still held by") and log[1:] == ["one at a time"]
 
 
 def rows(file, query):

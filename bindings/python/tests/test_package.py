@@ -97,3 +97,10 @@ def test_settlement_on_the_tables_of_the_c_ledger(url, monkeypatch):
         output(sys.executable, ROOT / "bindings/python/examples/settlement.py", "requests.csv", "ledger.db")
         charged = [order for (order,) in db.execute("SELECT id FROM settlement_entries ORDER BY id")]
     assert charged == sorted({line.split(",")[1] for line in requests[1:]})
+
+
+def test_python_loads_its_own_openssl_first():
+    """Otherwise a Python from conda would get the system's older one, and lose ssl and hashlib."""
+    code = "import holdfast, sys; print(*sys.modules)"
+    modules = subprocess.check_output([sys.executable, "-c", code], text=True, timeout=60).split()
+    assert modules.index("_ssl") < modules.index("holdfast._native")
