@@ -189,7 +189,7 @@ def _has_autobegun(session: Any) -> bool:
     transaction = session.get_transaction()
     origin = getattr(transaction, "origin", None)  # SQLAlchemy 1.4 has none
     if origin is None or session.in_nested_transaction():
-        return not transaction._trans_subject
+        return not getattr(transaction, "_trans_subject", None)
     return bool(origin.name == "AUTOBEGIN")
 
 
