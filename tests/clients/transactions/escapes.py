@@ -13,7 +13,7 @@ def require_refusal(trial, outcome, others=()):
     balances = [*trial.balances(), *others]
     if outcome.ok or any(balances):
         raise Wrong(f"a write has escaped its lock: the outcome is {outcome.code}, and the balances are {balances}")
-    if "LK012" not in outcome.text:
+    if "LK012" not in outcome.text and "allow_second_database" not in outcome.text:  # Python refuses before the server
         raise Refused(f"the error does not name its cause: {outcome.code} {outcome.text}")
 
 

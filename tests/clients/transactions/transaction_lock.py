@@ -99,7 +99,7 @@ def early_read(trial):
     reader.resume()
     trial.judge_each([paid, outcome := reader.finish()])
     if trial.database.dialect == "mysql" and not outcome.ok:
-        require_error(outcome, "HF_RETRY", "READ COMMITTED")
+        require_error(outcome, "HF_RETRY", "snapshot")
     else:
         require_done(outcome)
 

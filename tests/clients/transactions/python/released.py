@@ -21,6 +21,8 @@ def import_release(source: Path) -> None:
     spec = spec_from_file_location("holdfast", package / "__init__.py", submodule_search_locations=folders)
     assert spec and spec.loader
     sys.modules["holdfast"] = module_from_spec(spec)
+    import_module("holdfast._sqlite")  # it must precede the native module
+    vars(import_module("holdfast._native")).update(new_subclass=None, set_class=lambda *_: False)  # only for a warning
     spec.loader.exec_module(sys.modules["holdfast"])
     vars(sys.modules["holdfast"]).setdefault("InDoubt", type("InDoubt", (Exception,), {}))  # the worker names it
 
