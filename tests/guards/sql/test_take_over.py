@@ -159,7 +159,7 @@ def test_by_default_a_holder_that_has_lost_its_lock_is_ended(old, new):
 
 
 @without_pooler
-@pytest.mark.parametrize("right", RIGHTS[DIALECT])
+@pytest.mark.parametrize("right", RIGHTS.get(DIALECT, []))
 def test_an_account_without_a_right_for_it_gets_the_ordinary_timeout(tmp_path, right):
     owner = new_database(tmp_path)
     apply_schema(owner.url)
