@@ -17,9 +17,10 @@ import sqlalchemy.orm
 from django.utils.datastructures import MultiValueDict
 
 import holdfast
+from async_databases import DEPOSIT, opened, run, through
 from databases import Bank, only, pgbouncer
 from holdfast._guards.checks import escapes
-from support import PATIENCE
+from support import PATIENCE, in_loop
 
 pytestmark = pytest.mark.usefixtures("no_store")
 
@@ -231,6 +232,42 @@ def test_it_refuses_an_implicit_transaction_that_has_written_or_locked(bank, nam
         pytest.fail("entered")
     bank.db.rollback()
     assert bank.balance == 0
+
+
+@only("session", "core")
+@pytest.mark.parametrize("earlier", ["write", "write before the read", "lock_in"])
+def test_nothing_commits_what_has_gone_past_sqlalchemy(bank, name, earlier):
+    driver = (bank.db.connection() if bank.layer == "session" else bank.db).connection.dbapi_connection
+    cursor = driver.cursor()
+    if earlier == "write before the read":
+        cursor.execute(DEPOSIT)
+    bank.value("SELECT balance FROM account")
+    if earlier == "write":
+        cursor.execute(DEPOSIT)
+    elif earlier == "lock_in":
+        holdfast.lock_in(driver, name)
+    with pytest.raises(holdfast.TransactionError, match="neither commit nor join"), holdfast.once_in(bank.db, name):
+        pytest.fail("entered")
+    bank.db.rollback()
+    bank.value("SELECT balance FROM account")
+    holdfast.once_in(bank.db, name)(bank.deposit)()
+    assert bank.balance == 1
+
+
+@through("session")
+@in_loop
+async def test_nothing_commits_what_has_gone_past_an_async_session(bank, way, name):
+    async with opened(bank, way) as db:
+        await run(db, "SELECT balance FROM account")
+        await db.run_sync(lambda session: session.connection().connection.cursor().execute(DEPOSIT))
+        with pytest.raises(holdfast.TransactionError, match="neither commit nor join"):
+            async with holdfast.once_in(db, name):
+                pytest.fail("entered")
+        await db.rollback()
+        await run(db, "SELECT balance FROM account")
+        async with holdfast.once_in(db, name):
+            await run(db, DEPOSIT)
+    assert bank.balance == 1
 
 
 @only("sqlite3-session", "psycopg-session")

@@ -179,6 +179,15 @@ def test_a_snapshot_that_cannot_be_renewed_refuses_the_write(bank, local, name, 
     assert bank.outside("SELECT count(*) + sum(balance) FROM account") == 1
 
 
+@only("pymysql-session", "mysqldb-session")
+def test_a_lock_commits_no_write_of_the_drivers_cursor(bank, name):
+    bank.value("SELECT balance FROM account")
+    bank.db.connection().connection.cursor().execute(DEPOSIT)
+    holdfast.lock_in(bank.db, name)
+    bank.db.rollback()
+    assert bank.balance == 0
+
+
 @only("mysqldb-core")
 def test_a_level_that_the_program_has_chosen_keeps_its_snapshot(bank, local, name):
     bank.db.execution_options(isolation_level="REPEATABLE READ")

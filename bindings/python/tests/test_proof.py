@@ -79,6 +79,8 @@ def test_a_deadlock_past_the_framework_fails_the_commit(vault, take):
 @only("pymysql-session", "mysqldb-django")
 def test_a_rollback_to_a_raw_savepoint_ends_only_the_later_locks(vault, take):
     with vault.begun():
+        connection = native(vault)
+        query = vars(connection).get("query")
         run_raw(vault, "SAVEPOINT earlier")
         take(vault.db, NAME)
         vault.deposit()
@@ -89,8 +91,7 @@ def test_a_rollback_to_a_raw_savepoint_ends_only_the_later_locks(vault, take):
         run_raw(vault, "SAVEPOINT later")
         run_raw(vault, "ROLLBACK TO later")
         vault.deposit()
-        connection = native(vault)
-    assert vault.balance == 1 and permission(vault) is None and "query" not in vars(connection)
+    assert vault.balance == 1 and permission(vault) is None and vars(connection).get("query") is query
 
 
 @only("pymysql-session", "mysqldb-django")

@@ -213,7 +213,7 @@ def once_in(
     A transaction that a mere statement has begun may never be committed. If it has only read, as for a login, the block
     still commits. If it may have written or locked, the call raises TransactionError, and with psycopg2 also rolls it
     back. Holdfast can tell the two apart with SQLAlchemy and, unless the call has `commit`, `lock` or `retries`, with
-    psycopg. It does not see statements on the driver's connection behind SQLAlchemy, and commits those.
+    psycopg.
 
     The with statement gives a `DatabaseJob`. The block always runs, so it must check `job.done`. If that is true,
     whatever the block writes is rolled back. A decorated function is not called if the work is done; see `PerCall`.

@@ -11,7 +11,7 @@ from typing import Any
 
 from . import _plain
 from ._guards.frameworks.open_transactions import OfSQLAlchemy
-from ._guards.state import history
+from ._guards.state import bypass, history
 
 
 class _Finder:
@@ -44,8 +44,12 @@ def _listen() -> None:
         event.listen(Engine, "begin", history.note_begin)
         event.listen(Engine, "begin_twophase", history.note_twophase)
         event.listen(Engine, "before_cursor_execute", _before_statement)
+        event.listen(Engine, "engine_connect", bypass.note_start)
+        event.listen(Engine, "rollback", bypass.note_start)
+        event.listen(Engine, "begin", bypass.note_begin)
 
 
 def _before_statement(connection: Any, _cursor: object, sql: str, *_: object) -> None:
     _plain.note_statement(connection, sql, OfSQLAlchemy)
     history.note_statement(connection, sql)
+    bypass.announce(connection, sql)

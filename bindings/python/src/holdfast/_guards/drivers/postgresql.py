@@ -10,6 +10,7 @@ from typing import Any
 
 from ..._errors import TransactionError
 from ..refusals import refuse_cut, refuse_early_end, refuse_failed, refuse_other_task
+from ..sql.statements import HAS_ONLY_READ
 from ..support.replacing import Around
 from .async_driver import AsyncDriver, first_row_async
 from .database import Row
@@ -17,12 +18,6 @@ from .driver import Driver
 from .driver_state import LATE_STATEMENTS_MAX, DriverState
 from .postgresql_notices import AsyncpgNotices, Listener, Psycopg2Notices, PsycopgNotices
 from .psycopg_prepared import keeping_prepared
-
-# The transaction is not ended and begun again, because it would lose what SET LOCAL has set, such as a tenant.
-_HAS_ONLY_READ = (
-    "SELECT txid_current_if_assigned() IS NULL AND NOT EXISTS (SELECT FROM pg_locks WHERE pid = pg_backend_pid() "
-    "AND locktype <> 'virtualxid' AND mode NOT IN ('AccessShareLock', 'SIReadLock'))"
-)
 
 
 class PostgreSQLState(DriverState):
@@ -54,7 +49,8 @@ class _PostgreSQL(PostgreSQLState, Driver):
         return self.has_adopted or self._has_no_transaction()
 
     def adopt(self) -> bool:
-        self.has_adopted = self.can_commit() and all(self.execute(_HAS_ONLY_READ) or [False])
+        """A new transaction would lose what SET LOCAL has set, such as a tenant."""
+        self.has_adopted = self.can_commit() and all(self.execute(HAS_ONLY_READ) or [False])
         return self.has_adopted
 
     def send(self, sql: str, parameters: Row) -> None:
@@ -253,7 +249,7 @@ class AsyncPsycopg(PsycopgState, AsyncDriver):
         return self.has_adopted or self._has_no_transaction()
 
     async def adopt(self) -> bool:
-        self.has_adopted = self.can_commit() and all(await self.execute(_HAS_ONLY_READ) or [False])
+        self.has_adopted = self.can_commit() and all(await self.execute(HAS_ONLY_READ) or [False])
         return self.has_adopted
 
     async def in_transaction(self) -> bool:

@@ -22,7 +22,7 @@ from ..drivers.driver import Driver
 from ..drivers.driver_state import LATE_STATEMENTS_MAX, DriverState
 from ..drivers.lookup import async_driver_class, driver_class
 from ..refusals import forbids_savepoints, is_aborted, is_conflict, refuse_early_end, refuse_other_task, refusing_failed
-from ..state import history
+from ..state import bypass, history
 from ..state.ended_early import refuse_sqlalchemy_commit
 from ..state.joins import Joins, replacing_ends
 from ..state.permission import Line, Permission
@@ -196,9 +196,11 @@ def _has_autobegun(session: Any) -> bool:
 def _has_only_read(session: Any) -> bool:
     if session.in_nested_transaction() or not (session.is_active and session._is_clean()):
         return False
-    for connection, _, commits, _ in session.get_transaction()._connections.values():
+    for connection, _, commits, _ in set(session.get_transaction()._connections.values()):  # each has two keys
         past = history.of(connection)
         if not (commits and (past.has_only_read_since_savepoint if is_of_test(session) else past.has_only_read)):
+            return False
+        if not (connection.in_nested_transaction() or bypass.is_ruled_out(connection)):  # a test's commits nothing
             return False
     return True
 
@@ -248,6 +250,8 @@ class SQLAlchemyConnection(Database):
     def end_reading(self) -> bool:
         past = history.of(self._source)
         if not (self._source.in_transaction() and past.is_implicit and past.has_only_read) or any(self._sessions()):
+            return False
+        if not bypass.is_ruled_out(self._source):
             return False
         self._source.commit()
         return True
@@ -551,7 +555,6 @@ class SQLAlchemySession(SQLAlchemyConnection):
         return _has_autobegun(self._source)
 
     def end_reading(self) -> bool:
-        """Unlike a rollback, a commit cannot lose a write that has gone past SQLAlchemy."""
         session = self._source
         if not (session.in_transaction() and _has_autobegun(session) and _has_only_read(session)):
             return False

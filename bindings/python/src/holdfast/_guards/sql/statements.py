@@ -37,6 +37,12 @@ _HARMLESS = re.compile(
     re.I,
 )
 
+# For PostgreSQL
+HAS_ONLY_READ = (
+    "SELECT txid_current_if_assigned() IS NULL AND NOT EXISTS (SELECT FROM pg_locks WHERE pid = pg_backend_pid() "
+    "AND locktype <> 'virtualxid' AND mode NOT IN ('AccessShareLock', 'SIReadLock'))"
+)
+
 _TEXT = {
     "postgresql": "convert_from(decode({}, 'hex'), 'UTF8')",
     "mysql": "CONVERT(UNHEX(CONVERT({} USING ascii)) USING utf8mb4)",

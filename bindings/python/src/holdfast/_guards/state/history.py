@@ -11,6 +11,7 @@ from types import FrameType
 from typing import Any
 
 from ..sql.statements import is_query, only_reads
+from . import bypass
 
 _ATTRIBUTE = "_holdfast_history"
 _CONNECTIONS = "sqlalchemy.engine.base"
@@ -67,7 +68,7 @@ def renew_snapshot(connection: Any) -> None:
     """At MySQL's default level, begin anew if nothing is lost by that. A level that the program has chosen stays."""
     history = of(connection)
     is_stock = _is_mysql(connection) and "isolation_level" not in connection.get_execution_options()
-    if is_stock and history.has_only_read and has_old_snapshot(connection):
+    if is_stock and history.has_only_read and has_old_snapshot(connection) and bypass.is_ruled_out(connection):
         connection.exec_driver_sql("COMMIT").close()
         setattr(connection, _ATTRIBUTE, History(history.is_implicit))
 

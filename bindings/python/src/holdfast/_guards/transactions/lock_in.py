@@ -31,6 +31,7 @@ from ..refusals import (
 )
 from ..sql.mysql_tags import AFTER_WORK, BEFORE_COMMIT, NO_PROOF, begin_work, new_tag
 from ..sql.statements import statement
+from ..state import bypass
 from ..state.permission import Entry, Line, Permission
 from .outcomes import count_refusal
 from .steps import LOOKS_LATER, Flow, digest_in
@@ -239,8 +240,10 @@ class Locking:
         flow, database = self._flow, self._database
         for digest in self._digests:
             await flow.call(database.send_within, flow.left_ms(), database.attempt, sql, (digest, stamps))
-        if not (await flow.call(database.driver)).can_commit():
+        driver = await flow.call(database.driver)
+        if not driver.can_commit():
             refuse_autocommit()
+        bypass.note_sqlite_lock(driver.connection)
 
     async def _may_start_over(self, error: Exception) -> bool:
         """A transaction that this call has begun has no work to lose."""
