@@ -52,6 +52,9 @@ def lock_in(
     protected table of MySQL accepts writes only inside the block. A commit or rollback inside it is an error. The call
     itself takes the lock, and the end of the block does not release it.
 
+    With Django and SQLAlchemy, the with statement is optional. After a rollback inside its block, each write and the
+    end of the block raise. After a commit inside it, you can read, but a write raises unless you have locked again.
+
     Args:
         db: A connection of Django inside `atomic()`, a Session or Connection of SQLAlchemy, or a driver's connection.
             With SQLAlchemy, and with a driver that has autocommit off, the call may begin the transaction. If a Session
@@ -78,7 +81,7 @@ def lock_in(
             the transaction back, and repeat all of it. A call that has itself begun the transaction starts over
             instead.
         TransactionError: The message names a mistake, such as a missing transaction or schema, or unflushed changes.
-            The end of a bare driver's block raises it if the lock was lost.
+            The end of the block raises it if the lock was lost.
         InvalidArgument: There is no name, or a name is not valid.
     """
     if is_async(db):

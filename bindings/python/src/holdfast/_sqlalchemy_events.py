@@ -10,6 +10,7 @@ import sys
 from typing import Any
 
 from . import _plain
+from ._guards.frameworks import lock_blocks
 from ._guards.frameworks.open_transactions import OfSQLAlchemy
 from ._guards.state import bypass, history
 
@@ -50,6 +51,7 @@ def _listen() -> None:
 
 
 def _before_statement(connection: Any, _cursor: object, sql: str, *_: object) -> None:
+    lock_blocks.check_statement(connection, sql)
     _plain.note_statement(connection, sql, OfSQLAlchemy)
     history.note_statement(connection, sql)
     bypass.announce(connection, sql)

@@ -265,6 +265,10 @@ class Database(ABC):
         """Return the locks that the open transaction has joined."""
         return None
 
+    def sessions(self) -> Iterator[Any]:
+        """Yield the sessions of SQLAlchemy that use the transaction."""
+        return iter(())
+
     def has_changes(self) -> bool:
         """Return whether a session has changes that are not flushed."""
         return False

@@ -21,6 +21,7 @@ from ..state.ended_early import refuse_lost, refuse_sqlalchemy_commit
 from ..state.joins import Joins
 from ..state.permission import Line, Permission
 from ..support.blocking import complete
+from . import lock_blocks
 
 _WATCHED = "_holdfast_has_permission"
 
@@ -72,6 +73,7 @@ def _around_statement(
     execute: Callable[..., object], sql: object, parameters: object, many: bool, context: Any
 ) -> object:
     connection = context["connection"]
+    lock_blocks.check_statement(connection, sql)
     _before(connection, django_line, sql)
     try:
         result = execute(sql, parameters, many, context)

@@ -249,7 +249,7 @@ class SQLAlchemyConnection(Database):
 
     def end_reading(self) -> bool:
         past = history.of(self._source)
-        if not (self._source.in_transaction() and past.is_implicit and past.has_only_read) or any(self._sessions()):
+        if not (self._source.in_transaction() and past.is_implicit and past.has_only_read) or any(self.sessions()):
             return False
         if not bypass.is_ruled_out(self._source):
             return False
@@ -401,7 +401,7 @@ class SQLAlchemyConnection(Database):
     def begin_lock(self) -> bool:
         return not self._source.in_transaction()
 
-    def _sessions(self) -> Iterator[Any]:
+    def sessions(self) -> Iterator[Any]:
         return sessions_of(self._source)
 
     def check_before_lock(self, is_first: bool) -> None:
@@ -415,7 +415,7 @@ class SQLAlchemyConnection(Database):
             this_process().without_store.log.warning("an update may be lost: %s", error)
 
     def _check_changes(self, call: str, is_first: bool) -> None:
-        for session in self._sessions():
+        for session in self.sessions():
             if self.keeps_objects:
                 _objects().keeping.prepare_wait(session)
             elif is_first:
@@ -425,7 +425,7 @@ class SQLAlchemyConnection(Database):
 
     def check_after_lock(self) -> None:
         call, self._unchecked_call = self._unchecked_call, None
-        for session in self._sessions() if call else ():
+        for session in self.sessions() if call else ():
             _objects().expiring.refuse_outdated_changes(session, call)
 
     def refresh(self, objects: Sequence[object], expire: bool) -> None:
@@ -434,13 +434,13 @@ class SQLAlchemyConnection(Database):
                 "refresh= loads objects of an ORM, and needs their Session instead of a Connection; if that session "
                 "has only binds, call session.refresh() after the lock"
             )
-        for session in self._sessions() if self.keeps_objects else ():
+        for session in self.sessions() if self.keeps_objects else ():
             _objects().keeping.load(session, ())
 
     def load_under_lock(self, objects: Sequence[object], digests: Sequence[str]) -> None:
         """The connection may be that of a session, whose new objects may be incomplete."""
         super().load_under_lock(objects, digests)
-        for session in () if self.keeps_objects else self._sessions():
+        for session in () if self.keeps_objects else self.sessions():
             if _objects().values.changed_objects(session):
                 _objects().expiring.load_under_lock(session, ())
             else:
@@ -448,7 +448,7 @@ class SQLAlchemyConnection(Database):
 
     def load_under_join(self, objects: Sequence[object], stamps: Sequence[str]) -> None:
         super().load_under_join(objects, stamps)
-        for session in () if self.keeps_objects else self._sessions():
+        for session in () if self.keeps_objects else self.sessions():
             _objects().joined.reload_unchanged(session, self.is_async)
 
     def cancel_lock(self) -> None:
@@ -574,7 +574,7 @@ class SQLAlchemySession(SQLAlchemyConnection):
         self.begin_join()
         return self._has_begun
 
-    def _sessions(self) -> Iterator[Any]:
+    def sessions(self) -> Iterator[Any]:
         yield self._source
 
     def check_before_join(self, is_first: bool) -> None:

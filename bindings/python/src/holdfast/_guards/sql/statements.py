@@ -14,6 +14,7 @@ from ... import _native
 BLANKS = r"(?!SE|UP|IN|DE|CA)(?:\s|--[^\n]*\n|/\*(?:[^*]|\*(?!/))*\*/)*"
 _ENDS = r"COMMIT|END|ABORT|ROLLBACK(?!\s+((WORK|TRANSACTION)\s+)?TO)"
 ENDS = re.compile(rf"{BLANKS}({_ENDS})\b", re.I)
+COMMITS = re.compile(rf"{BLANKS}(COMMIT|END)\b", re.I)
 MYSQL_ENDS = re.compile(
     rf"{BLANKS}({_ENDS}|BEGIN(?!\s+NOT)|START|TRUNCATE|ALTER|RENAME|LOCK"
     r"|(CREATE|DROP)(?!\s+(OR\s+REPLACE\s+)?TEMPORARY))\b",

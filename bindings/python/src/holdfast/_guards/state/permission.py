@@ -18,7 +18,7 @@ from ..._errors import TransactionError
 from ..._native import steady_ns
 from ..refusals import ends_mysql_transaction, is_failed_proof, raise_if_lock_lost
 from ..sql.mysql_tags import BEFORE_COMMIT, CLEAR, NO_PROOF, end_work
-from ..sql.statements import BLANKS, ENDS, MYSQL_ENDS, start_of
+from ..sql.statements import BLANKS, COMMITS, ENDS, MYSQL_ENDS, start_of
 from ..support.blocking import awaiting
 
 _SAVEPOINT = re.compile(
@@ -42,7 +42,7 @@ class Line(NamedTuple):
 class Entry:
     """One call. It exists before its lock is sent, because the reply may be lost."""
 
-    is_confirmed = False
+    is_confirmed = is_committed = False
     digests: Collection[str] = ()  # of its transaction locks
 
     def __init__(self, tag: str | None, permits: Collection[str]) -> None:
@@ -108,6 +108,8 @@ class Permission:
             return partial(self.end, commits=True)
         elif self._is_mysql and self.entries and ROLLBACK.match(text):
             return self._end_at_rollback
+        elif self.entries and ENDS.match(text):
+            return partial(self.end, commits=bool(COMMITS.match(text)))
         return None
 
     async def _end_at_rollback(self, line: Line) -> None:
@@ -166,7 +168,10 @@ class Permission:
 
     async def end(self, line: Line, commits: bool) -> None:
         """Call this before the transaction ends."""
-        await (self.leave(line, self.entries, BEFORE_COMMIT) if commits else self.abandon(line, self.entries))
+        entries = self.entries
+        await (self.leave(line, entries, BEFORE_COMMIT) if commits else self.abandon(line, entries))
+        for entry in entries:
+            entry.is_committed = commits
 
     def _remove(self, entries: Sequence[Entry]) -> None:
         if gone := set(entries):

@@ -13,6 +13,7 @@ from .. import take_over
 from ..drivers.driver_state import DriverState
 from ..drivers.mysql import MySQLState
 from ..drivers.watches import CommitWatch, Watch
+from ..frameworks.lock_blocks import LockBlock
 from ..refusals import (
     is_aborted,
     is_conflict,
@@ -51,6 +52,7 @@ class Locking:
     _obstacle: str | None = None  # why take-over on MySQL has ended no holder
     _watch: Watch | None = None  # for the block of a bare driver on MySQL
     _commit_watch: CommitWatch | None = None  # for that block elsewhere
+    _block: LockBlock | None = None  # for the block of a framework
     _tag: str | None = None  # of that block on PostgreSQL
     _permission: Permission | None = None
     _entry: Entry | None = None  # in that permission
@@ -82,6 +84,8 @@ class Locking:
                 await flow.execute(_SQLITE_SAVEPOINT)
             self._commit_watch = CommitWatch(database.driver().connection)
             self._commit_watch.open_block()
+        elif for_block and self._entry and not self._is_bare and (joins := database.joins()):
+            self._block = LockBlock(joins, self._entry, database.sessions())
 
     @property
     def may_send_at_end(self) -> bool:
@@ -89,6 +93,9 @@ class Locking:
 
     async def leave(self, has_succeeded: bool = False) -> None:
         """A framework or an enclosing block of Holdfast proves the lock at its own end."""
+        if block := self._block:
+            self._block = None
+            return block.close(has_succeeded)
         if self._commit_watch:
             self._commit_watch.close_block()
             self._commit_watch = None
