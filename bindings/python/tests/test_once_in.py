@@ -284,6 +284,16 @@ def test_it_refuses_a_session_that_may_have_done_more_than_read(bank, name, earl
         holdfast.once_in(bank.db.connection() if earlier == "connection" else bank.db, name)(bank.deposit)()
 
 
+@only("sqlite3-session", "psycopg-session", "pymysql-session")
+def test_a_savepoint_is_joined_only_in_a_transaction_that_the_program_has_opened(bank, name):
+    with pytest.raises(holdfast.TransactionError, match="neither commit nor join"), bank.db.begin_nested():
+        holdfast.once_in(bank.db, name)(bank.deposit)()
+    bank.db.rollback()
+    with bank.db.begin(), bank.db.begin_nested():
+        holdfast.once_in(bank.db, name)(bank.deposit)()
+    assert bank.balance == 1
+
+
 @only("pymysql-plain", "mysqldb-plain")
 def test_mysql_does_not_tell_what_a_driver_has_done(bank, name):
     bank.value("SELECT balance FROM account")
