@@ -11,7 +11,7 @@ from async_databases import DEPOSIT, begun, opened, run, through
 from databases import only
 from support import in_loop
 
-READ = "SELECT * FROM rate"
+READ = "SELECT percent, rand() FROM rate"  # after a mere read, SQLAlchemy's transaction would begin anew
 
 each_layer = only("pymysql-plain", "mysqldb-autocommit", "pymysql-session", "mysqldb-core", "mysqldb-django")
 

@@ -13,6 +13,7 @@ import holdfast
 from async_databases import DEPOSIT, opened, run, through
 from databases import Bank, only
 from holdfast import _plain
+from holdfast._guards.sql.statements import only_reads
 from support import PATIENCE, in_loop
 
 FRAMEWORKS = ("session", "core", "django")
@@ -186,6 +187,27 @@ def test_a_lock_commits_no_write_of_the_drivers_cursor(bank, name):
     holdfast.lock_in(bank.db, name)
     bank.db.rollback()
     assert bank.balance == 0
+
+
+@only("pymysql-session", "mysqldb-core")
+@pytest.mark.parametrize("column", ["balance", "sha2('a', 256), hex(id), unhex('aa'), utc_timestamp()", "'update'"])
+def test_a_lock_inside_a_joined_job_follows_a_login(bank, name, column):
+    with bank.db.begin():
+        bank.value(f"SELECT {column} FROM account")
+        with bank.rival() as rival:
+            holdfast.lock_in(rival.db, name)
+            rival.deposit()
+            rival.db.commit()
+        with holdfast.once_in(bank.db, name + "key"):
+            holdfast.lock_in(bank.db, name)
+            assert bank.value("SELECT balance FROM account") == 1
+
+
+@pytest.mark.parametrize(
+    "rest", ["'a', bump(), 'b'", r"'\'', bump(), '\''", "`'`, bump(), `'`", "1 -- '\n, bump() -- '", "1; DELETE FROM t"]
+)
+def test_no_literal_hides_a_write(rest):
+    assert not only_reads(f"SELECT {rest}")
 
 
 @only("mysqldb-core")

@@ -28,13 +28,20 @@ _WRITES = re.compile(
 )
 _QUERIES = re.compile(rf"{_COMMENTS}[(\s]*(?:SELECT|WITH)\b", re.I)
 _LOCKS = re.compile(r"\b(?:UPDATE|FOR\s+(?:KEY\s+)?SHARE|SHARE\s+MODE|INTO)\b", re.I)
+_QUOTED = re.compile(r"""'[^']*'|("[^"]*"|`[^`]*`)""")
+_UNCLEAR_QUOTES = re.compile(r"[\\#\[]|--|/\*|\$(?![\d.])")  # after these, the dialects disagree on what is a literal
+_SECOND_STATEMENT = re.compile(r";\s*\S")
 _CALLS = re.compile(r"""([\w.`"]+)\s*\(""")
 # The words that may precede a parenthesis in a statement that only reads. Any other function may write or lock.
 _HARMLESS = re.compile(
     r"select|from|join|on|using|where|having|by|and|or|not|in|any|all|exists|as|union|except|intersect|distinct|between"
     r"|like|case|when|then|else|over|filter|lateral|values|row|cast|(var)?char|numeric|decimal|count|sum|min|max|avg"
     r"|coalesce|ifnull|nullif|if|greatest|least|abs|round|lower|upper|length|trim|concat|substr(ing)?|now|date|extract"
-    r"|row_number|json_(extract|unquote)",
+    r"|row_number|json_(extract|unquote|contains|length|object|array)|md5|sha[12]?|hex|unhex|(to|from)_base64|encode"
+    r"|decode|bin_to_uuid|uuid_to_bin|utc_(timestamp|date|time)|current_(timestamp|date|time)|cur(date|time)|datetime"
+    r"|unix_timestamp|from_unixtime|date_(format|add|sub|trunc)|datediff|timestamp(add|diff)|convert(_tz)?|interval"
+    r"|year|month|day|hour|minute|second|binary|(char|octet)_length|concat_ws|group_concat|replace|left|right|[lr]trim"
+    r"|locate|instr|position|find_in_set|floor|ceil(ing)?|mod|isnull|(dense_)?rank",
     re.I,
 )
 
@@ -99,8 +106,11 @@ def only_reads(sql: object) -> bool:
 
 @functools.lru_cache(maxsize=256)
 def _judge_query(sql: str) -> tuple[bool, bool]:
+    if not _UNCLEAR_QUOTES.search(sql):
+        sql = _QUOTED.sub(lambda found: found[1] or "''", sql)
     is_plain = not (_LOCKS.search(sql) or _WRITES.match(sql))
-    return is_plain, is_plain and all(map(_HARMLESS.fullmatch, _CALLS.findall(sql)))
+    is_harmless = not _SECOND_STATEMENT.search(sql) and all(map(_HARMLESS.fullmatch, _CALLS.findall(sql)))
+    return is_plain, is_plain and is_harmless
 
 
 def start_of(sql: object) -> str:

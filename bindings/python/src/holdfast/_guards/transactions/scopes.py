@@ -279,6 +279,8 @@ class OnceInDatabase(_OfJob[Job]):
     async def _begin(self) -> None:
         flow = self._flow
         if flow.is_nested:
+            if not isinstance(flow.database, DriverState):
+                await flow.call(flow.database.renew_snapshot)  # a lock inside the block could no longer do that
             if flow.database.keeps_objects:  # a session's savepoint flushes, and those writes need their check too
                 await flow.call(flow.database.refresh, (), False)
             return await flow.begin_nested(self._opening)
