@@ -105,7 +105,7 @@ class Permission:
         elif self._is_mysql and is_commit(text):
             self._refuse_implicit_commit(text)
             self._savepoints.clear()
-            return partial(self.end, commits=True)
+            return partial(self.end, commits=True) if self.entries else None
         elif self._is_mysql and self.entries and ROLLBACK.match(text):
             return self._end_at_rollback
         elif self.entries and ENDS.match(text):
