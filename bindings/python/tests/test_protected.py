@@ -201,6 +201,7 @@ def test_no_interruption_leaves_a_permission(vault):
         with vault.begun(), holdfast.lock_in(vault.db, "account:1"):
             pass
 
+    lock()  # so that no import is interrupted
     for step in interruptions(lock, stride=variants(11, 1)[-1]):
         assert vault.value("SELECT @holdfast_passed") is None, step
         vault.db.rollback()
