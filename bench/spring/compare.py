@@ -46,12 +46,10 @@ class Version:
 GUARDED = Version("store's lock, with a guard", "mybatis", ("cabinets.Load",))
 RELEASE = Version("the release", "mybatis", ("cabinets.Load",))
 BESIDE_RELEASE = [GUARDED, RELEASE]
-WITHOUT_GUARDS = ("--holdfast.guards.enabled=false", "--holdfast.guards.install=false")
 VERSIONS = [
     Version("transaction lock", "mybatis", ("cabinets.TransactionLockLoad",)),
     Version("FOR UPDATE", "mybatis", ("cabinets.RowLockLoad",)),
     GUARDED,
-    Version("store's lock, without a guard", "mybatis", ("cabinets.UnguardedLoad", *WITHOUT_GUARDS)),
     Version("Redisson, without a guard", "redisson", ("cabinets.Load",)),
 ]
 
