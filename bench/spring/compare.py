@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 """Measures the whole settlement of examples/spring: mybatis/ with Holdfast's guard, beside redisson/ without one.
 
-Further programs have a store's lock without a guard, a transaction lock, and a plain SELECT ... FOR UPDATE.
+Further programs have a transaction lock, and a plain SELECT ... FOR UPDATE.
 
 Each order is locked, read and charged in one transaction of five statements. Redis and the database are behind proxies
 that delay each direction. Each program first settles orders until its JVM has finished compiling. The programs have the

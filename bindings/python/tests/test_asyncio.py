@@ -136,15 +136,20 @@ def test_a_loop_without_readers_gets_threads_that_end(local, name):
 def test_the_tasks_of_a_closed_loop_leave_nothing(local, name, new_loop):
     async def work():
         async with local.lock(name):
+            holders.append(name)
             await asyncio.sleep(3600)
 
-    loop = new_loop()
+    loop, holders = new_loop(), []
     tasks = [loop.create_task(work()) for _ in range(5)]
-    loop.run_until_complete(until_async(lambda: waiting(local) == 4))
+    loop.run_until_complete(until_async(lambda: holders and waiting(local) == 4))
     loop.close()
     tasks.clear()
-    gc.collect()
-    until(lambda: waiting(local) == 0 and is_free(local, name))
+
+    def is_all_gone():
+        gc.collect()  # a thread that is waking a task may still refer to it
+        return waiting(local) == 0 and is_free(local, name)
+
+    until(is_all_gone)
 
 
 @in_loop
