@@ -1,7 +1,7 @@
 # The command. It is a user of the library like any other: it includes <holdfast.h> and nothing of src/.
 #
 #   run/     run, once, lock and wait: the subcommands that wait
-#   admin/   ls, show, jobs, break, renew, unlock, doctor, probe and schema
+#   admin/   ls, show, jobs, break, forget, renew, unlock, doctor, probe and schema
 #   guard/   holdfast guard
 #   bench/   holdfast bench
 #   monitor/ metrics and top
@@ -20,6 +20,7 @@ add_executable(holdfast_cli
   admin/doctor.c admin/loopback.c admin/production.c
   admin/due.c
   admin/follow.c
+  admin/forget.c
   admin/history.c
   admin/jobs.c
   admin/ls.c

@@ -208,7 +208,7 @@ func confirmPeriod[T any](ctx context.Context, p plan, db Database[T], done repl
 	return runTransaction(ctx, p, db, func(context.Context, T) ([]byte, error) {
 		return nil, fail("HF_MISMATCH", "the store has this period of %s as done, but this database has no mark of "+
 			"it; give each database and each plain Once its own key. After a restore of the database, "+
-			"'holdfast break' with that name lets the period run again", quote(job))
+			"'holdfast forget' with that name lets the period run again", quote(job))
 	})
 }
 

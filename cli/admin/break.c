@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* `holdfast break NAME`: removes claims and the mark, or asks holders to stop. Prompts first unless --yes is given. */
+/* `holdfast break NAME`: removes claims, or asks holders to stop. Prompts first unless --yes is given. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -7,7 +7,6 @@
 #include <unistd.h>
 
 #include "admin/admin.h"
-#include "admin/marks.h"
 #include "common/companion.h"
 #include "common/duration.h"
 #include "common/exit.h"
@@ -25,8 +24,6 @@ struct targets {
     hf_entry   *entries;
     size_t      count;
     bool        failed; /* out of memory */
-    bool        marked;
-    hf_mark     mark;
 };
 
 struct breaking {
@@ -34,8 +31,7 @@ struct breaking {
     const struct admin_options *options;
     char                       *escaped_name, *store;
     struct targets              targets;
-    int64_t                     removed; /* claims */
-    bool                        mark_removed;
+    int64_t                     removed;
     hf_error                    err;
 };
 
@@ -54,58 +50,30 @@ static bool add_claim(const hf_entry *entry, void *arg)
     return true;
 }
 
-static bool add_mark(const hf_mark *mark, void *arg)
-{
-    struct targets *targets = arg;
-
-    targets->marked = true;
-    targets->mark = *mark;
-    return false;
-}
-
-/* A job's mark and most of its waiters are on the name of its period. */
-static int find_period(struct breaking *breaking, struct targets *targets)
+/* Most of a job's waiters are on the name of its period. */
+static int find_in_period(struct breaking *breaking)
 {
     hf_job job;
     int    status = job_find(breaking->client, breaking->options->operand, &job, &breaking->err);
 
-    if (status != HF_OK || job.begun.name[0] == '\0' || breaking->options->polite)
+    if (status != HF_OK || job.begun.name[0] == '\0')
         return status;
-    if (targets->count == 0)
-        status = hf_list(breaking->client, job.begun.name, add_claim, targets, &breaking->err);
-    if (status != HF_OK || targets->claim != NULL)
-        return status;
-    return hf_list_marks(breaking->client, job.begun.name, add_mark, targets, &breaking->err);
+    return hf_list(breaking->client, job.begun.name, add_claim, &breaking->targets, &breaking->err);
 }
 
-/* A job's name plus HF_JOB_INFIX stands for the mark of its last run. */
-static const char *name_of_mark(const char *name, char record[HF_NAME_MAX + 1])
-{
-    size_t length = strlen(name), infix = strlen(HF_JOB_INFIX);
-
-    if (length <= infix || strcmp(name + length - infix, HF_JOB_INFIX) != 0)
-        return name;
-    snprintf(record, HF_NAME_MAX + 1, HF_JOB_PREFIX "%.*s", (int)(length - infix), name);
-    return record;
-}
-
-static int find_targets(struct breaking *breaking, struct targets *targets)
+static int find_targets(struct breaking *breaking)
 {
     const struct admin_options *options = breaking->options;
-    char                        record[HF_NAME_MAX + 1];
+    struct targets             *targets = &breaking->targets;
 
-    *targets = (struct targets){.claim = options->claim};
+    targets->claim = options->claim;
     int status = hf_list(breaking->client, options->operand, add_claim, targets, &breaking->err);
-    if (status == HF_OK)
-        status = find_period(breaking, targets);
-    if (targets->failed) {
-        breaking->err = (hf_error){.status = HF_EEXHAUSTED, .text = "out of memory"};
-        return HF_EEXHAUSTED;
-    }
-    if (status != HF_OK || options->claim != NULL || options->polite)
+    if (status == HF_OK && targets->count == 0 && !options->polite)
+        status = find_in_period(breaking);
+    if (!targets->failed)
         return status;
-    status = hf_list_marks(breaking->client, name_of_mark(options->operand, record), add_mark, targets, &breaking->err);
-    return status == HF_EREFUSED ? HF_OK : status;
+    breaking->err = (hf_error){.status = HF_EEXHAUSTED, .text = "out of memory"};
+    return HF_EEXHAUSTED;
 }
 
 /* Frees `holder`. */
@@ -120,7 +88,7 @@ static bool confirm(const struct breaking *breaking)
     const struct targets *targets = &breaking->targets;
     char                  answer[16];
 
-    if (targets->count == 0 && !targets->marked)
+    if (targets->count == 0)
         return true;
     for (size_t i = 0; i < targets->count; i++) {
         const hf_entry *entry = &targets->entries[i];
@@ -129,12 +97,9 @@ static bool confirm(const struct breaking *breaking)
                                      : "waited for",
                      holder_format(&entry->holder));
     }
-    if (targets->marked)
-        print_target(mark_state(&targets->mark), holder_format_at(&targets->mark.holder));
     fprintf(stderr, "%s %s in store %s? [y/N] ",
             breaking->options->polite ? "Holders may ignore the request. Ask them to release"
-            : targets->count > 0      ? "Holders will not notice until their next renewal. Break"
-                                      : "The next 'holdfast once' will run its command again. Forget",
+                                      : "Holders will not notice until their next renewal. Break",
             breaking->escaped_name, breaking->store);
     return fgets(answer, sizeof(answer), stdin) != NULL && (*answer == 'y' || *answer == 'Y');
 }
@@ -142,36 +107,8 @@ static bool confirm(const struct breaking *breaking)
 static int break_now(struct breaking *breaking)
 {
     const struct admin_options *options = breaking->options;
-    int status = hf_break(breaking->client, options->operand, options->claim, &breaking->removed, &breaking->err);
 
-    breaking->mark_removed = breaking->targets.marked && breaking->removed > 0;
-    breaking->removed -= breaking->mark_removed;
-    return status;
-}
-
-static bool was_shown(const struct targets *shown, const hf_entry *entry)
-{
-    for (size_t i = 0; i < shown->count; i++)
-        if (strcmp(shown->entries[i].claim, entry->claim) == 0)
-            return true;
-    return false;
-}
-
-/* The store removes a mark only together with all grants, so nothing may be new since the prompt. */
-static int break_shown_mark(struct breaking *breaking)
-{
-    const struct targets *shown = &breaking->targets;
-    struct targets        now;
-    int                   status = find_targets(breaking, &now);
-    bool                  same =
-        now.marked && now.mark.done == shown->mark.done && now.mark.holder.since_ms == shown->mark.holder.since_ms;
-
-    for (size_t i = 0; i < now.count; i++)
-        same = same && was_shown(shown, &now.entries[i]);
-    free(now.entries);
-    if (status == HF_OK && !same)
-        log_message("%s has changed since the prompt; run 'holdfast break' again", breaking->escaped_name);
-    return status == HF_OK && same ? break_now(breaking) : status;
+    return hf_break(breaking->client, options->operand, options->claim, &breaking->removed, &breaking->err);
 }
 
 /* Spares a claim that was granted while the prompt was open. */
@@ -180,8 +117,6 @@ static int break_shown(struct breaking *breaking)
     const struct targets *shown = &breaking->targets;
     int                   status = HF_OK;
 
-    if (shown->marked)
-        return break_shown_mark(breaking);
     for (size_t i = 0; i < shown->count && status == HF_OK; i++) {
         int64_t one = 0;
         status = hf_break(breaking->client, breaking->options->operand, shown->entries[i].claim, &one, &breaking->err);
@@ -207,10 +142,20 @@ static void tell_of_overlap(const struct targets *targets)
                 left_ms > 0 ? ", for at most " : "", left_ms > 0 ? left : "");
 }
 
+/* Whoever breaks a free name may have meant its mark. */
+static void tell_of_mark(const struct breaking *breaking)
+{
+    char name[HF_NAME_MAX + 1];
+
+    fflush(stdout);
+    if (job_find_mark(breaking->client, breaking->options->operand, name, NULL) == HF_OK && name[0] != '\0')
+        log_message("the mark of %s stays; to let its work run again, use 'holdfast forget'", breaking->escaped_name);
+}
+
 static int break_targets(struct breaking *breaking)
 {
     const struct admin_options *options = breaking->options;
-    int                         status = find_targets(breaking, &breaking->targets);
+    int                         status = find_targets(breaking);
 
     /* --yes also breaks a lock that cannot be listed. */
     if (status != HF_OK && (!options->yes || status == HF_EUNREACHABLE))
@@ -223,11 +168,12 @@ static int break_targets(struct breaking *breaking)
         return log_error(&breaking->err);
     if (!options->polite && breaking->removed > 0)
         companion_break_permits(breaking->client, options->operand, breaking->targets.entries, breaking->targets.count);
-    printf("%s: %s%" PRId64 " claim%s %s in store %s\n", breaking->escaped_name,
-           breaking->mark_removed ? "the mark and " : "", breaking->removed, breaking->removed == 1 ? "" : "s",
-           options->polite ? "asked" : "removed", breaking->store);
+    printf("%s: %" PRId64 " claim%s %s in store %s\n", breaking->escaped_name, breaking->removed,
+           breaking->removed == 1 ? "" : "s", options->polite ? "asked" : "removed", breaking->store);
     if (!options->polite && breaking->removed > 0)
         tell_of_overlap(&breaking->targets);
+    if (breaking->removed == 0 && options->claim == NULL)
+        tell_of_mark(breaking);
     return CODE_OK;
 }
 

@@ -5,6 +5,7 @@
 #include <sys/param.h>
 
 #include "common/companion.h"
+#include "common/mark.h"
 
 #define MARGIN_MS (3 * INT64_C(86400000)) /* covers the default keep_ms, and the grace of a period */
 
@@ -25,7 +26,7 @@ void full_result_forget(hf_client *client, const char *name, int64_t pid)
 {
     char companion[HF_NAME_MAX + 1];
 
-    hf_break(client, companion_name(name, COMPANION_WHOLE, pid, companion), NULL, NULL, NULL);
+    mark_forget(client, companion_name(name, COMPANION_WHOLE, pid, companion), HF_NOWAIT, NULL);
 }
 
 static bool copy_done(const hf_mark *mark, void *done)

@@ -145,7 +145,7 @@ void help_once(void)
         "      --no-result         keep COMMAND's output out of the store, and let it write directly to a terminal\n"
         "      --request-file FILE bind NAME to the contents of FILE (-: standard input)\n"
         "      --request-text TEXT bind NAME to TEXT\n"
-        "      --tries N           give up after N failures, until --keep is over or 'holdfast break' is run\n");
+        "      --tries N           give up after N failures, until --keep is over or 'holdfast forget' is run\n");
     put_wait_options();
     put_command_options();
     put_last_options();
@@ -332,12 +332,28 @@ void help_break(void)
         "\n"
         "Takes the lock NAME away from all its holders. They notice at their next renewal.\n"
         "Until then they may run at the same time as the next holder.\n"
-        "It also forgets the mark of NAME, so that 'holdfast once' runs its command again.\n"
+        "Work that is done stays done; see 'holdfast forget'.\n"
         "\n"
         "      --claim ID    remove only this claim, held or waiting (see 'holdfast show')\n"
         "      --polite      only ask the holder to release the lock (zookeeper: only)\n"
         "      --yes         do not prompt (default: show the claims, prompt, and remove only those)\n"
         "      --store URL   where the lock is kept\n"
+        "      --timeout TIME\n"
+        "                    time limit for a reply from the store (default: 2s)\n"
+        "      --help\n"
+        "\n");
+    help_store();
+}
+
+void help_forget(void)
+{
+    put("Usage: holdfast forget [options] NAME\n"
+        "\n"
+        "Removes the mark of NAME, so that work which is done or given up runs again.\n"
+        "For a periodic job, that is the mark of the period of its last run.\n"
+        "While the work is running, the mark stays, and the exit code is 75.\n"
+        "\n"
+        "      --store URL   where the mark is kept\n"
         "      --timeout TIME\n"
         "                    time limit for a reply from the store (default: 2s)\n"
         "      --help\n"

@@ -15,6 +15,7 @@ void help_unlock(void);
 void help_ls(void);
 void help_show(void);
 void help_break(void);
+void help_forget(void);
 void help_doctor(void);
 void help_probe(void);
 void help_top(void);

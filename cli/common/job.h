@@ -3,6 +3,7 @@
 #ifndef CLI_JOB_H
 #define CLI_JOB_H
 
+#include <stdio.h>
 #include <string.h>
 
 #include <holdfast.h>
@@ -22,6 +23,24 @@ static inline int job_find(hf_client *client, const char *name, hf_job *job, hf_
     int status = hf_list_jobs(client, name, job_copy, job, err);
     job->name = name;
     return status == HF_EREFUSED ? HF_OK : status;
+}
+
+static inline bool job_copy_mark_name(const hf_mark *mark, void *name)
+{
+    snprintf(name, HF_NAME_MAX + 1, "%.*s", (int)mark->name_len, mark->name);
+    return false;
+}
+
+/* Writes the name of a work's mark, which is empty if there is none. A job's mark is that of its last run's period. */
+static inline int job_find_mark(hf_client *client, const char *work, char name[HF_NAME_MAX + 1], hf_error *err)
+{
+    hf_job job;
+    int    status = job_find(client, work, &job, err);
+
+    name[0] = '\0';
+    if (status == HF_OK && job.begun.name[0] != '\0')
+        status = hf_list_marks(client, job.begun.name, job_copy_mark_name, name, err);
+    return status == HF_OK && name[0] == '\0' ? hf_list_marks(client, work, job_copy_mark_name, name, err) : status;
 }
 
 static inline const char *job_every(const hf_job *job)

@@ -13,6 +13,7 @@ int guard_main(int argc, char **argv);
 int ls_main(int argc, char **argv);
 int show_main(int argc, char **argv);
 int break_main(int argc, char **argv);
+int forget_main(int argc, char **argv);
 int doctor_main(int argc, char **argv);
 int probe_main(int argc, char **argv);
 int top_main(int argc, char **argv);

@@ -89,7 +89,7 @@ _holdfast()
     _init_completion -n :=@ || return
 
     if ((cword == 1)); then
-        local subcommands='run once wait jobs lock renew unlock guard ls show break doctor probe top metrics bench schema'
+        local subcommands='run once wait jobs lock renew unlock guard ls show break forget doctor probe top metrics bench schema'
         subcommands+=' serve self-test'
         COMPREPLY=($(compgen -W "$subcommands --help --version --notices" -- "$cur"))
         return
@@ -155,6 +155,7 @@ _holdfast()
         doctor) options+=' --deadlocks --guards --production --no-store --accept --json --timeout' ;;
         probe) options='--help --leader' ;;
         break) options+=' --claim --polite --yes --timeout' ;;
+        forget) options+=' --timeout' ;;
         *) return ;;
     esac
     if [[ $cur == -* ]]; then

@@ -118,7 +118,7 @@ static void ask(struct session *session)
     } else if (session->breaking) {
         say(session, "The last break still waits for the store.");
     } else if (row->lock->claim_count == 0) {
-        say(session, "This name has only a mark. 'holdfast break NAME' removes it.");
+        say(session, "This name has only a mark. 'holdfast forget NAME' removes it.");
     } else if (request->count == 0) {
         say(session, "This row has no claim that top can break; see 'holdfast break --help'.");
     } else {

@@ -238,11 +238,11 @@ HF_API int hf_list_gaps(hf_client *client, const char *name, const hf_timetable 
 /* ------------------------------------------------------------------ repairs and checks ------------------------ */
 
 /*
- * Removes the claim with this id by force. If claim is NULL, removes the name's grants and mark but not its waiters. A
- * holder learns of the loss at its next renewal at the latest. A removed waiter gets HF_CANCELLED. `removed` may be
- * NULL. Returns HF_OK even if there was nothing to remove.
+ * Removes the claim with this id by force. If claim is NULL, removes the name's grants but not its waiters. A holder
+ * learns of the loss at its next renewal at the latest. A removed waiter gets HF_CANCELLED. `removed` may be NULL.
+ * Returns HF_OK even if there was nothing to remove.
  *
- * Breaking a job's name lets its current period run again. Breaking that name plus HF_JOB_INFIX forgets the job.
+ * Work that is done stays done; see hf_forget(). Breaking a job's name plus HF_JOB_INFIX takes it off the list of jobs.
  */
 HF_API int hf_break(hf_client *client, const char *name, const char *claim, int64_t *removed, hf_error *err);
 

@@ -52,7 +52,7 @@
  *     holder. That mark lasts for the lease plus keep_ms. A repeated attempt does not count again.
  *  17 A release with `complete` removes the claim and makes the mark done for keep_ms, in one atomic step, and only if
  *     the claim is granted and unexpired. verdict.found says whether this claim made the mark done, now or earlier.
- *  18 Breaking all grants of a name also removes its mark, which counts as one in verdict.removed.
+ *  18 A break leaves the mark alone, unless it has `forgets`.
  *
  *  With HF_CAP_DETACH, a grant may outlive its client.
  *
@@ -102,7 +102,7 @@
  *  A message may reach the server late or twice, after other claims have held the name and written its mark.
  *
  *  29 A write acts only on what its sender saw: it names a claim, or depends on a version that the store has read. So a
- *     break of all grants reads them and the mark first. Once it has sent a removal, it chooses no others.
+ *     break of all grants reads them first. Once it has sent a removal, it chooses no others.
  *  30 With HF_CAP_FORGET, a break with `forgets` has the caller's grant of a mutex in claim_hex. It removes no claim,
  *     and only a mark that the name had during that grant. verdict.found says whether the grant still held. The core
  *     may repeat the request. It may then give that claim `once`, and repeat its attempt.
@@ -289,7 +289,7 @@ struct hf_request {
     int64_t useful_until_us; /* renew: contract 26; if it is not after deadline_us, only that applies */
 
     /* Break: the caller holds the name itself, and only wants the mark removed (contract 30). Without HF_CAP_FORGET,
-     * this is a break of all grants, even in a store that is set to ask holders instead of removing them. */
+     * it removes the mark and all grants, even in a store that is set to ask holders instead of removing them. */
     bool forgets;
 
     const char *note; /* release that writes the mark: unless NULL, the mark gets this note instead of the claim's */

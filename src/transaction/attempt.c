@@ -60,7 +60,7 @@ static int run_work(const hf__plan *plan, hf__scope *scope)
         return hf__fail(
             err, HF_MISMATCH,
             "the store has this period of \"%.100s\" as done, but this database has no mark of it; give each "
-            "database its own key. After a restore, `holdfast break` lets the period run again",
+            "database its own key. After a restore, `holdfast forget` lets the period run again",
             plan->options.key);
     int64_t begun_us = hf__now_us();
     int     status = hf__tx_work_run(plan->session, scope, plan->work, plan->arg);

@@ -125,7 +125,7 @@ static void a_name_is_bound_to_its_request(hf_client *a, hf_client *b)
     hf_free(other);
 }
 
-static void tries_run_out_until_a_break(hf_client *a, hf_client *b)
+static void tries_run_out_until_the_mark_is_forgotten(hf_client *a, hf_client *b)
 {
     const hf_once_options *once = HF_ONCE_OPTIONS(.tries = 2);
 
@@ -133,6 +133,8 @@ static void tries_run_out_until_a_break(hf_client *a, hf_client *b)
     assert_status(HF_OK, try_once(b, "failing", once));
     assert_status(HF_GAVE_UP, try_once(a, "failing", once));
     assert_status(HF_OK, hf_break(b, "failing", NULL, NULL, NULL));
+    assert_status(HF_GAVE_UP, try_once(a, "failing", once));
+    assert_status(HF_OK, forget_mark(b, "failing", NULL));
     assert_status(HF_OK, try_once(a, "failing", once));
 }
 
@@ -272,7 +274,7 @@ static const struct CMUnitTest tests[] = {
     PAIR_CASE(a_waiter_takes_over_after_a_failure, probe_once),
     PAIR_CASE(every_waiter_learns_of_the_success, probe_once),
     PAIR_CASE(a_name_is_bound_to_its_request, probe_once),
-    PAIR_CASE(tries_run_out_until_a_break, probe_once),
+    PAIR_CASE(tries_run_out_until_the_mark_is_forgotten, probe_once),
     PAIR_CASE(a_broken_grant_cannot_complete, probe_once),
     PAIR_CASE(marks_are_listed_by_name, probe_once),
     PAIR_CASE(a_scan_selects_by_prefix_or_name, probe_once),

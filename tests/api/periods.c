@@ -99,7 +99,7 @@ static void each_success_replaces_the_record(hf_client *a, hf_client *b)
     since_ms = job_of(a, "record").success.since_ms;
     sleep_ms(50);
     must_do(next);
-    assert_status(HF_OK, hf_break(a, later.name, NULL, NULL, NULL));
+    assert_status(HF_OK, forget_mark(a, later.name, NULL));
     job = job_of(a, "record");
     assert_string_equal(job.done.label, later.label);
     assert_true(job.success.since_ms > since_ms);
@@ -110,7 +110,7 @@ static void each_success_replaces_the_record(hf_client *a, hf_client *b)
     hf_free(next);
 }
 
-static void a_break_lets_the_period_run_again(hf_client *a, hf_client *b)
+static void a_break_leaves_the_periods_mark(hf_client *a, hf_client *b)
 {
     hf_lock *lock = must_job(a, "again", LATER, 2, NULL);
     int64_t  removed;
@@ -122,7 +122,9 @@ static void a_break_lets_the_period_run_again(hf_client *a, hf_client *b)
     assert_status(HF_GAVE_UP, hf_acquire(lock, WAIT_MS, NULL, NULL));
     for (int i = 0; i < 2; i++) {
         assert_status(HF_OK, hf_break(b, "again", NULL, &removed, NULL));
-        assert_int_equal(removed, 1);
+        assert_int_equal(removed, 0);
+        assert_status(i == 0 ? HF_GAVE_UP : HF_DONE, hf_acquire(lock, WAIT_MS, NULL, NULL));
+        assert_status(HF_OK, hf_forget(lock, WAIT_MS, NULL));
         must_do(lock);
         assert_status(HF_DONE, hf_acquire(lock, WAIT_MS, NULL, NULL));
     }
@@ -312,7 +314,7 @@ static const struct CMUnitTest tests[] = {
     PAIR_CASE(forgetting_a_mark_ends_no_run, probe_once),
     PAIR_CASE(neighbouring_periods_run_in_turn, probe_once),
     PAIR_CASE(each_success_replaces_the_record, probe_once),
-    PAIR_CASE(a_break_lets_the_period_run_again, probe_once),
+    PAIR_CASE(a_break_leaves_the_periods_mark, probe_once),
     PAIR_CASE(a_loss_of_either_claim_is_a_loss, probe_once),
     PAIR_CASE(a_period_broken_during_the_wait_is_taken_again, probe_once),
     PAIR_CASE(the_period_gets_a_long_lease_only_with_the_name, probe_once),

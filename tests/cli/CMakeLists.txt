@@ -19,7 +19,7 @@ endif()
 set(pytest ${HF_PYTHON} -B -m pytest -q -rA -s -p no:cacheprovider)
 set(env HOLDFAST=$<TARGET_FILE:holdfast_cli> HF_TEST_PYTHON=${HF_PYTHON})
 set(parts exit_codes kill loss terminal admin once every tokens stamps run_options times empty_store hosts
-          periods leaders descendants nested_readers store_file force paused_waiter leftovers notify)
+          periods leaders descendants nested_readers store_file force paused_waiter leftovers notify forget)
 if(JANSSON_FOUND)
   list(APPEND parts serve self_test)
 endif()
@@ -95,7 +95,7 @@ foreach(store redis:HF_TEST_REDIS mysql:MARIADB_FOUND postgresql:POSTGRES_FOUND 
                     COMMAND with_store ${CMAKE_MATCH_1} env HF_STORE=@URL@ ${pytest}
                             ${CMAKE_CURRENT_SOURCE_DIR}/test_periods.py ${CMAKE_CURRENT_SOURCE_DIR}/test_leaders.py
                             ${CMAKE_CURRENT_SOURCE_DIR}/test_nested_readers.py ${CMAKE_CURRENT_SOURCE_DIR}/test_force.py
-                            ${CMAKE_CURRENT_SOURCE_DIR}/test_leftovers.py
+                            ${CMAKE_CURRENT_SOURCE_DIR}/test_leftovers.py ${CMAKE_CURRENT_SOURCE_DIR}/test_forget.py
                     TIMEOUT 400 ENV ${env} LONG)
   endif()
 endforeach()

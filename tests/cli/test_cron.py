@@ -256,8 +256,8 @@ def test_a_period_that_an_edit_makes_longer_stays_done(days, before, after, call
 
 
 @pytest.mark.parametrize("keep, removal, called", [
-    ([], ["break", "--yes", "job"], "03-10 03:00"),
-    (["--keep=30d"], ["break", "--yes", "job"], "03-20 03:00"),
+    ([], ["forget", "job"], "03-10 03:00"),
+    (["--keep=30d"], ["forget", "job"], "03-20 03:00"),
     ([], ["once", *cron("0 3 1,15 * *"), "--force", "job", "false"], "03-20 03:00"),
 ])
 def test_an_edit_restores_no_mark_that_was_removed(days, keep, removal, called):

@@ -29,9 +29,9 @@ def test_an_earlier_time_runs_only_if_it_is_named(box):
     assert once(box, NEW, "new", f"--period={NEW:%FT%R}") == "new"
 
 
-def test_force_and_break_repeat_the_work(box):
+def test_force_and_forget_repeat_the_work(box):
     assert [once(box, OLD, "old"), once(box, NEW, "new", "--force")] == ["old", "new"]
-    assert box.code("break", "--yes", box.name) == 0 and once(box, NEW - timedelta(hours=1), "third") == "third"
+    assert box.code("forget", box.name) == 0 and once(box, NEW - timedelta(hours=1), "third") == "third"
 
 
 def test_a_failure_covers_nothing(box):

@@ -65,13 +65,6 @@ def test_breaking_the_claim_of_a_frozen_run_frees_its_period(sandbox):
     assert sandbox.run("once", *TODAY, "-n", "n", "echo", "ran").out == b"ran\n"
 
 
-def test_breaking_a_running_job_removes_the_plain_mark_of_its_name(sandbox):
-    assert sandbox.code("once", "n", "true") == 0
-    sandbox.suspend(sandbox.hold("n", *TODAY, "--lease", "1h", subcommand="once"))
-    assert sandbox.code("break", "--yes", "n") == 0
-    assert sandbox.run("once", "-n", "n", "echo", "again").out == b"again\n"
-
-
 def test_a_period_that_is_held_without_the_name_is_shown_and_broken(sandbox):
     period = sandbox.run("once", *TODAY, "n", "-c", "echo $HOLDFAST_MARK; false").out.strip()
     assert sandbox.code("lock", "--lease", "1h", period) == 0

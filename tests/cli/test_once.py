@@ -4,9 +4,7 @@ import contextlib
 import json
 import os
 import pathlib
-import pty
 import signal
-import subprocess
 
 import pytest
 
@@ -180,11 +178,11 @@ def test_a_skip_under_the_default_keep_is_reported(sandbox):
     assert first.err == b"" and again.code == 0 and b"skipped under the default --keep" in again.err
 
 
-def test_tries_end_until_the_mark_is_broken(sandbox):
+def test_tries_end_until_the_mark_is_forgotten(sandbox):
     assert [sandbox.code("once", "--tries", "2", "n", "false") for _ in range(3)] == [1, 1, 80]
     assert sandbox.code("once", "--tries", "2", "-E", "80=9", "n", "true") == 9
     assert [(mark["state"], mark["tries"]) for mark in marks(sandbox)] == [("tried", 2)]
-    assert b"the mark and 0 claims removed" in sandbox.run("break", "--yes", "n").out
+    assert b"the mark was removed" in sandbox.run("forget", "n").out
     assert sandbox.code("once", "--tries", "2", "n", "true") == 0
 
 
@@ -199,20 +197,6 @@ def test_marks_are_listed_apart_from_locks(sandbox):
     assert sandbox.run("ls", "--names").out == b"held\n"
     assert sandbox.run("ls", "--names", "--marks").out == b"n\n"
     assert sandbox.run("ls", "other*").out == b""
-
-
-@pytest.mark.parametrize("changed", [False, True])
-def test_break_forgets_only_the_mark_that_it_showed(sandbox, changed):
-    sandbox.run("once", "--tries", "2", "n", "false")
-    keyboard, terminal = pty.openpty()
-    with open(keyboard, "wb", buffering=0) as keys, open(terminal) as stdin:
-        prompt = sandbox.start("break", "n", stdin=stdin, stderr=subprocess.STDOUT)
-        assert prompt.stdout.readline().startswith(b"tried by ")
-        if changed:
-            sandbox.run("once", "--tries", "2", "n", "true")
-        keys.write(b"y\n")
-        assert sandbox.wait(prompt) == 0
-    assert len(marks(sandbox)) == changed
 
 
 def test_invalid_options_run_nothing(sandbox):

@@ -110,7 +110,7 @@ if HAS_MARKS:
         assert box.wait(deploy_build(box, 7)) == box.wait(deploy(box, "rollback")) == 0
         outdated = deploy_build(box, 0)
         assert box.wait(outdated) == 77 and record.encode() in outdated.err
-        assert box.code("break", "--yes", record) == box.wait(deploy_build(box, 0)) == 0
+        assert box.code("forget", record) == box.wait(deploy_build(box, 0)) == 0
 
     @pytest.mark.parametrize("options", [[], ["--sequence", "8"]])
     def test_an_outdated_number_removes_no_waiter(box, options):

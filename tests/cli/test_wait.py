@@ -86,7 +86,7 @@ def test_a_mark_counts_after_its_expiry_but_not_after_its_removal(box):
     waiter = start_waiting(box, "wait", brief, broken, last)
     assert (box.code("once", "--keep=4", brief, "true"), box.code("once", broken, "true")) == (0, 0)
     until(lambda: box.code("wait", "-n", brief) == 75, "the mark has expired")
-    assert (box.code("break", "--yes", broken), box.code("once", last, "true")) == (0, 0)
+    assert (box.code("forget", broken), box.code("once", last, "true")) == (0, 0)
     until(lambda: f"missing: {broken}\n" in box.read("said"), "only the broken work is missing")
     assert (box.code("once", broken, "true"), box.wait(waiter)) == (0, 0)
 
@@ -118,7 +118,7 @@ def test_its_own_mark_is_removed_after_it_was_read(box, work, code):
     os.close(writer)
     until(lambda: any("pipe_write" in box.read(path) for path in glob.glob(f"/proc/{caller.pid}/task/*/wchan")),
           "the mark was read")
-    assert box.code("break", "--yes", box.name) == 0
+    assert box.code("forget", box.name) == 0
     with open(reader) as trace:
         assert "marked" not in trace.read()
     assert (box.wait(caller), os.path.exists(box.path("ran"))) == (code, code == 0)

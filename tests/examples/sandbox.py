@@ -106,8 +106,10 @@ class Sandbox:
             answer = json.loads(self.run(["holdfast", subcommand, "--json"], "emptying the store"))
             return dict.fromkeys(entry["name"] for key in lists for entry in answer.get(key, []))
 
-        for name in listed("ls", "locks", "marks"):
+        for name in listed("ls", "locks"):
             self.run(["holdfast", "break", "--yes", name], "emptying the store")
+        for name in listed("ls", "marks"):
+            self.run(["holdfast", "forget", name], "emptying the store")
         for name in listed("jobs", "jobs") if self.has_jobs else ():  # a job's history outlives its marks
             self.run(["holdfast", "jobs", "--forget", name], "emptying the store")
 

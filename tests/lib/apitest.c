@@ -148,6 +148,17 @@ void must_release(hf_lock *lock)
     assert_status_err(HF_OK, status, &err);
 }
 
+int forget_mark(hf_client *client, const char *name, hf_error *err)
+{
+    hf_lock *once = NULL;
+    int      status = hf_once(&once, client, name, HF_ONCE_OPTIONS(.keep_ms = 60000), NULL, err);
+
+    if (status == HF_OK)
+        status = hf_forget(once, 20000, err);
+    hf_free(once);
+    return status;
+}
+
 void must_close(hf_client *client)
 {
     assert_status(HF_OK, hf_close(client, 20000));

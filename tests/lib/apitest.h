@@ -39,6 +39,7 @@ hf_lock   *must_semaphore(hf_client *client, const char *name, int64_t limit, co
 hf_grant   must_acquire(hf_lock *lock, int64_t wait_ms);
 void       must_release(hf_lock *lock);
 void       must_close(hf_client *client);
+int        forget_mark(hf_client *client, const char *name, hf_error *err); /* returns the status of hf_forget() */
 
 /* Fails with both names of the statuses, and err's text when err is not NULL. */
 #define assert_status(expected, seen) status_check((expected), (seen), NULL, __FILE__, __LINE__)

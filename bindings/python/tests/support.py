@@ -15,6 +15,12 @@ BUILD = Path(os.environ.get("HF_BUILD", ROOT / "build"))
 PATIENCE = 20  # seconds; below the default lease, so that an expiry cannot pass for a release
 
 
+def forget(store, name, **options):
+    """Remove a mark by a forced run that fails."""
+    with suppress(ZeroDivisionError), store.once(name, force=True, keep=60, **options):
+        raise ZeroDivisionError
+
+
 def variants(first, *others):
     """For a parameter that hardly interacts with the test's others. With HF_QUICK=1, only its first value is tried."""
     return [first] if os.environ.get("HF_QUICK") else [first, *others]

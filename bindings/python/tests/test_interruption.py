@@ -12,7 +12,7 @@ from contextlib import closing
 import pytest
 
 import holdfast
-from support import PATIENCE
+from support import PATIENCE, forget
 
 
 def interruptions(action, stride=1):
@@ -62,7 +62,7 @@ def test_an_interrupted_with_statement_holds_nothing(memory, name, kind):
     lock = memory.all(name + "b", name) if kind == "all" else getattr(memory, kind)(name)
     for step in interruptions(lambda: enter_and_leave(lock)):
         assert not memory.holder(name) and not memory.holder(name + "b"), step
-        memory.break_lock(name)  # forgets that the work is done
+        forget(memory, name)
 
 
 @pytest.fixture

@@ -16,7 +16,7 @@ from django.db import connections, transaction
 
 import holdfast
 from databases import Bank, only, pgbouncer
-from support import PATIENCE, is_free, superseded, until, waiting
+from support import PATIENCE, forget, is_free, superseded, until, waiting
 
 
 @only("")
@@ -293,7 +293,8 @@ def test_the_row_outlives_the_mark_of_the_store(bank, local, name, result):
             bank.deposit()
             if not done:
                 job.result = result
-        assert job.result == result and local.break_lock(name) == 1
+        assert job.result == result
+        forget(local, name)
     with pytest.raises(holdfast.Mismatch), local.once(name, request="b").transaction(bank.db):
         pytest.fail("entered")
     assert local.once(name, request="a").transaction(bank.db)(bank.deposit)() == result
@@ -352,7 +353,7 @@ def test_one_effect_per_period(bank, local, name):
         with local.once(name, every=0.5).transaction(bank.db) as job:
             bank.deposit()
         periods.add(job.period)
-        local.break_lock(name)
+        forget(local, name, every=0.5, period=job.period)
     assert bank.balance == 3
 
 
@@ -390,7 +391,7 @@ def test_each_transaction_mode_of_sqlite3(bank, local, name):
             for _ in range(2):
                 with local.once(f"{name}{number}").transaction(db):
                     db.execute("UPDATE account SET balance = balance + 1")
-                local.break_lock(f"{name}{number}")
+                forget(local, f"{name}{number}")
             assert db.in_transaction == (mode == {"autocommit": False})
     assert bank.balance == len(modes)
 

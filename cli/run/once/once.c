@@ -39,7 +39,7 @@ static int report_done(struct run *run, const hf_error *err, const char *holder,
 
 static int report_mismatch(const struct run *run, const char *holder)
 {
-    log_message("%s was used for another request %s; use a new name, or forget that one with 'holdfast break'",
+    log_message("%s was used for another request %s; use a new name, or forget that one with 'holdfast forget'",
                 run->escaped_name, holder);
     return CODE_MISMATCH;
 }
@@ -49,7 +49,7 @@ static int report_gave_up(const struct run *run, const char *holder, const char 
     log_message("%s has failed all its tries (--tries %" PRId64 "), the last %s; it can run again in %s, or "
                 "with --force%s",
                 run->escaped_name, run->options.tries, holder, run->options.every != NULL ? "the next period" : left,
-                run->options.period == NULL ? ", or after 'holdfast break'" : "");
+                run->options.period == NULL ? ", or after 'holdfast forget'" : "");
     return CODE_GAVE_UP;
 }
 

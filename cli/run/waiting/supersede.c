@@ -99,7 +99,7 @@ static int give_way_to_record(const struct run *run, const struct record *record
         return supersede_give_way(run, err);
     snprintf(err->text, sizeof(err->text),
              "sequence %" PRId64 " of %.100s is superseded by %" PRId64 "; to roll back, leave out --sequence; to "
-             "restart the numbers, run \"holdfast break '%.120s'\"",
+             "restart the numbers, run \"holdfast forget '%.120s'\"",
              run->options.sequence, run->escaped_name, record->order.sequence,
              companion_name(run->escaped_name, COMPANION_NEWEST, 0, (char[HF_NAME_MAX + 1]){0}));
     return HF_CANCELLED;

@@ -11,6 +11,7 @@
 #include "base/name.h"
 #include "base/options.h"
 #include "base/time/clock.h"
+#include "core/api/forget.h"
 #include "core/client/call.h"
 #include "core/client/client.h"
 #include "core/client/scan.h"
@@ -77,8 +78,20 @@ int hf_scan_marks(hf_client *client, const hf_scan_options *options, hf_mark_fn 
     return run_scan(&(hf__scan){.client = client, .each_mark = each, .arg = arg}, options, err);
 }
 
+/* Returns false unless the name is a job's plus HF_JOB_INFIX. */
+static bool read_job(char job[HF_JOB_NAME_MAX + 1], const char *name)
+{
+    size_t len = strlen(name), infix_len = strlen(HF_JOB_INFIX);
+
+    if (len <= infix_len || len - infix_len > HF_JOB_NAME_MAX || strcmp(name + len - infix_len, HF_JOB_INFIX) != 0)
+        return false;
+    snprintf(job, HF_JOB_NAME_MAX + 1, "%.*s", (int)(len - infix_len), name);
+    return true;
+}
+
 int hf_break(hf_client *client, const char *name, const char *claim, int64_t *removed, hf_error *err)
 {
+    char  job[HF_JOB_NAME_MAX + 1];
     hf_id id;
     int   status;
 
@@ -90,6 +103,8 @@ int hf_break(hf_client *client, const char *name, const char *claim, int64_t *re
         return status;
     if (claim != NULL && !hf__id_parse(&id, claim))
         return hf__fail(err, HF_EINVALID, "a claim's id is 32 hexadecimal digits, as hf_list shows it");
+    if (claim == NULL && read_job(job, name))
+        return hf__forget_job(client, job, removed, err);
     return hf__job_break(client, name, claim, removed, err);
 }
 

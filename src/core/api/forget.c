@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* hf_forget() and hf_force() take the name as a plain mutex, and remove the mark during that grant (contract 30). */
+#include "core/api/forget.h"
+
 #include <poll.h>
 #include <sys/param.h>
 
@@ -10,6 +12,7 @@
 #include "core/client/call.h"
 #include "core/client/client.h"
 #include "core/client/lock.h"
+#include "core/drivers/series.h"
 #include "core/grants/accessors.h"
 #include "core/grants/forced_claim.h"
 #include "core/grants/held_grant.h"
@@ -193,4 +196,45 @@ int hf_forget_stoppable(hf_lock *lock, int64_t wait_ms, const hf_stop *stop, hf_
 int hf_forget(hf_lock *lock, int64_t wait_ms, hf_error *err)
 {
     return hf_forget_stoppable(lock, wait_ms, NULL, err);
+}
+
+/* Returns whether there was a mark. A writer that has died blocks a record for its lease. */
+static bool forget_record(hf__series *s, const char *name)
+{
+    hf_lock *record = NULL;
+
+    if (hf__series_mark(s, name).name_len == 0)
+        return false;
+    s->status = hf_once(&record, s->client, name, HF_ONCE_OPTIONS(.keep_ms = HF_LEASE_MIN_MS), NULL, &s->err);
+    if (s->status == HF_OK)
+        s->status = hf_forget(record, INT64_C(2) * HF_JOB_RECORD_LEASE_MS, &s->err);
+    hf_free(record);
+    return true;
+}
+
+/* The counter goes last, so that a repeated call finds what is left. */
+static bool forget_runs(hf__series *s, const char *job, const char *counter, bool other)
+{
+    char    name[HF_NAME_MAX + 1];
+    int64_t count = hf__series_mark(s, hf__job_record_name(name, job, counter)).tries;
+
+    for (int64_t number = 1; number <= count && number <= HF_HISTORY_RING; number++)
+        forget_record(s, hf__history_name(name, job, other, number));
+    hf__series_ignore_refusal(s);
+    return forget_record(s, hf__job_record_name(name, job, counter));
+}
+
+int hf__forget_job(hf_client *client, const char *job, int64_t *removed, hf_error *err)
+{
+    hf__series s = {.client = client};
+    char       name[HF_NAME_MAX + 1];
+    bool       was_expected = forget_record(&s, hf__job_record_name(name, job, HF_JOB_AWAITED)), has_run;
+
+    forget_runs(&s, job, HF_HISTORY_OTHER, true);
+    hf__series_ignore_refusal(&s);
+    has_run = forget_runs(&s, job, HF_JOB_BEGUN, false);
+    forget_record(&s, hf__job_record_name(name, job, HF_JOB_DONE));
+    if (removed != NULL)
+        *removed = was_expected || has_run;
+    return hf__series_end(&s, err);
 }

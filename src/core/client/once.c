@@ -93,7 +93,7 @@ static void explain(const hf__mark *mark, const hf_lock *lock, hf_error *err)
     else
         hf__fail(err, HF_GAVE_UP,
                  "\"%s\" was given up%s after %" PRId64
-                 " failed %s by %s; to try again, remove the mark (holdfast break, hf_break)",
+                 " failed %s by %s; to try again, remove the mark (holdfast forget, hf_forget)",
                  name, period, mark->tries, mark->tries == 1 ? "try" : "tries, the last", holder);
     err->holder = mark->holder;
 }

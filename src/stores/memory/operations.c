@@ -310,21 +310,13 @@ void hf__lock_table_detach(lock_table *table, hf_request *request, int64_t now_u
     request->verdict.lease_ms = left_ms(row, now_us);
 }
 
-static void break_mark(lock_table *table, hf_request *request)
+static void forget(lock_table *table, hf_request *request, const claim_row *own)
 {
     mark_row *row = hf__mark_table_find(&table->marks, request->name, request->name_len);
 
-    if (row == NULL)
-        return;
-    hf__mark_table_remove(&table->marks, row);
-    request->verdict.removed++;
-}
-
-static void forget(lock_table *table, hf_request *request, const claim_row *own)
-{
     request->verdict.found = own != NULL && own->granted;
-    if (request->verdict.found)
-        break_mark(table, request);
+    if (request->verdict.found && row != NULL)
+        hf__mark_table_remove(&table->marks, row);
 }
 
 void hf__lock_table_break(lock_table *table, hf_request *request, int64_t now_us)
@@ -337,8 +329,6 @@ void hf__lock_table_break(lock_table *table, hf_request *request, int64_t now_us
         request->status = hf__fail(&request->err, HF_EINVALID, "invalid claim id");
         return;
     }
-    if (request->claim_hex == NULL)
-        break_mark(table, request);
     if (queue == NULL)
         return;
     hf__lock_table_remove_expired(table, queue, now_us);

@@ -8,7 +8,7 @@
 #   protocol/   URL, messages, paths, node names and node data; no I/O
 target_sources(
   holdfast_objects PRIVATE zookeeper.c
-  admin/break.c admin/census.c admin/check.c admin/list.c admin/list_marks.c admin/remove_mark.c admin/walk.c
+  admin/break.c admin/census.c admin/check.c admin/list.c admin/list_marks.c admin/walk.c
   locks/attempt.c locks/complete.c locks/end_try.c locks/mutex.c locks/once.c locks/release.c locks/renew.c
   locks/semaphore.c locks/stay.c
   marks/mark.c marks/mark_scan.c marks/sweep.c

@@ -33,10 +33,10 @@ def test_the_last_success(sandbox):
     assert not scrape(sandbox, "--no-jobs").by("name", DUE)
 
 
-def test_break_keeps_the_last_success(sandbox):
+def test_forget_keeps_the_last_success(sandbox):
     for _ in range(2):
         assert sandbox.run("once", *DAILY, "report", "echo", "ran").out == b"ran\n"
-        assert b"the mark and 0 claims removed" in sandbox.run("break", "--yes", "report").out
+        assert b"the mark was removed" in sandbox.run("forget", "report").out
         assert listing(sandbox, "show", "report")["jobs"][0]["last_success_ms"]
 
 
@@ -44,7 +44,7 @@ def test_a_missed_period_shows_until_the_job_is_forgotten(sandbox):
     assert sandbox.code("once", "--every", "100ms", "report", "true") == 0
     until(lambda: b"MISSED" in sandbox.run("show", "report").out, "a period is missed")
     assert scrape(sandbox).by("name", DUE)["report"] < time.time()
-    assert b"the mark and 0 claims removed" in sandbox.run("break", "--yes", "report#holdfast-job").out
+    assert sandbox.code("jobs", "--forget", "report") == 0
     assert not scrape(sandbox).by("name", DUE)
 
 

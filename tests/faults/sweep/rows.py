@@ -76,6 +76,7 @@ COMMANDS = [
     single("renew", "renew", command(f"renew --lease {2 * LONG_LEASE} {{scene.token}}"), Renewed, needs="token"),
     Row("unlock", "unlock", command("unlock -w {wait} {scene.token}"), Unlocked, needs="token"),
     single("break", "break", command("break --yes {name}"), Broken),
+    single("forget", "forget", command("forget {name}"), Forced, "once"),
     single("break-claim", "break", command("break --yes --claim {scene.claim} {name}"), Broken),
 ]
 
@@ -105,8 +106,7 @@ FUNCTIONS = [
     single("hf_latch", "hf_latch_wait hf_latch_wait_start", subjects.wait_for_latch, Marked, "once"),
     single("hf_detach", "hf_detach", subjects.detach, needs="token"),
     single("hf_attach", "hf_attach", subjects.renew_token, Renewed, needs="token"),
-    single("hf_break-mark", "hf_break", subjects.break_name, Forced, "once"),
-    single("hf_break-period", "hf_break", subjects.break_name, Forced, "job"),
+    single("hf_break-period", "hf_break", subjects.break_name, Broken, "job"),
     single("hf_break-permits", "hf_break", subjects.break_name, Broken, "semaphore"),
     single("hf_break-writer", "hf_break", subjects.break_name, Broken, "writer"),
 ]

@@ -278,16 +278,34 @@ static void a_lost_grant_does_not_touch_its_successor(suite_state *s)
     assert_done_by(&next, 1);
 }
 
-static void a_break_removes_the_mark(suite_state *s)
+static bool forget(party *p, const hf_claim *grant)
+{
+    char       hex[HF_ID_HEX];
+    hf_request request = {
+        .verb = HF_VERB_BREAK, .name = grant->name, .name_len = grant->name_len, .claim_hex = hex, .forgets = true};
+
+    hf__id_hex(&grant->id, hex);
+    must_succeed(p, &request);
+    return request.verdict.found;
+}
+
+static void remove_mark(party *p, const char *name)
+{
+    hf_claim grant = expect(HF_GRANTED, p, name, NULL);
+
+    assert_true(forget(p, &grant));
+    release(p, &grant);
+}
+
+static void a_break_keeps_the_mark(suite_state *s)
 {
     hf_claim first = expect(HF_GRANTED, s->a, fresh_name(), &plain);
 
     assert_true(complete(s->a, &first, "", 0));
+    assert_int_equal(break_claims(s->b, first.name, NULL), 0);
+    expect(HF_GRANTED, s->a, first.name, NULL);
     assert_int_equal(break_claims(s->b, first.name, NULL), 1);
-    first = expect(HF_GRANTED, s->a, first.name, &request_x);
-    assert_int_equal(break_claims(s->b, first.name, NULL), 2);
-    assert_false(complete(s->a, &first, "", 0));
-    assert_int_equal(count_marks(s->b, first.name), 0);
+    expect(HF_MARKED, s->a, first.name, &plain);
 }
 
 static void a_break_of_one_claim_keeps_the_mark(suite_state *s)
@@ -377,6 +395,7 @@ static void the_end_of_a_try_spares_the_marks_of_others(suite_state *s)
     hf_claim lost = expect(HF_GRANTED, s->a, fresh_name(), &two_tries), next, waiter;
 
     break_claims(s->b, lost.name, NULL);
+    remove_mark(s->b, lost.name);
     end_try(s->a, &lost, HF_TRY_FAILED);
     assert_int_equal(count_marks(s->b, lost.name), 0);
     next = expect(HF_GRANTED, s->b, lost.name, &two_tries);
@@ -392,17 +411,6 @@ static void the_end_of_a_try_spares_the_marks_of_others(suite_state *s)
 static void a_store_without_marks_says_why(suite_state *s)
 {
     assert_true((party_caps(s->a) & HF_CAP_ONCE) != 0 || party_store(s->a)->lacks != NULL);
-}
-
-static bool forget(party *p, const hf_claim *grant)
-{
-    char       hex[HF_ID_HEX];
-    hf_request request = {
-        .verb = HF_VERB_BREAK, .name = grant->name, .name_len = grant->name_len, .claim_hex = hex, .forgets = true};
-
-    hf__id_hex(&grant->id, hex);
-    must_succeed(p, &request);
-    return request.verdict.found;
 }
 
 static void a_forget_keeps_its_grant_and_may_be_repeated(suite_state *s)
@@ -455,7 +463,7 @@ static void a_late_release_spares_the_next_run(suite_state *s)
     char        hex[HF_ID_HEX];
 
     assert_true(complete(s->a, &first, "", 0));
-    assert_int_equal(break_claims(s->b, name, NULL), 1);
+    remove_mark(s->b, name);
     next = expect(HF_GRANTED, s->b, name, &two_tries);
     hf__id_hex(&first.id, hex);
     assert_false(complete(s->a, &first, "", 0));
@@ -517,7 +525,7 @@ const suite_entry suite_marks[] = {
     {"17: a complete may be repeated", a_complete_may_be_repeated, false, HF_CAP_ONCE},
     {"17: an expired grant marks nothing", an_expired_grant_marks_nothing, false, HF_CAP_ONCE},
     {"17: a lost grant does not touch its successor", a_lost_grant_does_not_touch_its_successor, false, HF_CAP_ONCE},
-    {"18: a break removes the mark", a_break_removes_the_mark, false, HF_CAP_ONCE},
+    {"18: a break keeps the mark", a_break_keeps_the_mark, false, HF_CAP_ONCE},
     {"18: a break of one claim keeps the mark", a_break_of_one_claim_keeps_the_mark, false, HF_CAP_ONCE},
     {"22: a later attempt counts the try", a_later_attempt_counts_the_try, false, HF_CAP_TRIES},
     {"23: an unused try is taken back once", an_unused_try_is_taken_back_once, false, HF_CAP_TRIES},

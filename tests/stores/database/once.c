@@ -116,40 +116,6 @@ static void a_given_up_key_writes_nothing(void **state)
     must_close(client);
 }
 
-static void *break_again(void *client)
-{
-    return hf_break(client, "again", NULL, NULL, NULL) == HF_OK ? NULL : thread_error("the break failed");
-}
-
-/* The next run begins after the server has deleted the mark, and before the breaking client knows that. */
-static void breaking_a_mark_spares_the_next_run(void **state)
-{
-    hf_client *client = open_via_proxy(), *other = db_open(server.url);
-    hf_lock   *lock;
-    pthread_t  thread;
-    void      *failure;
-
-    (void)state;
-    complete_name(other, "again", NULL);
-    assert_status(HF_OK, hf_once(&lock, other, "again", NULL, NULL, NULL));
-    int rule =
-        proxy_add(relay, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .match = "DELETE FROM holdfast_mark"});
-    assert_int_equal(pthread_create(&thread, NULL, break_again, client), 0);
-    assert_true(proxy_await(relay, rule, 1, 20000));
-    proxy_add(relay, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_HOLD});
-    proxy_release(relay);
-    db_await("SELECT COUNT(*) FROM holdfast_mark WHERE name='again'", 0, 0);
-    must_acquire(lock, 20000);
-    proxy_clear(relay);
-    proxy_release(relay);
-    pthread_join(thread, &failure);
-    assert_null(failure);
-    assert_status(HF_OK, hf_complete(lock, NULL, 0, NULL));
-    hf_free(lock);
-    must_close(client);
-    must_close(other);
-}
-
 static void a_list_of_marks_spans_pages(void **state)
 {
     hf_client *client = db_open(server.url);
@@ -447,8 +413,8 @@ static void a_missing_right_is_refused_before_the_work(void **state)
     expect_forced_refusal_without(client, "UPDATE ON holdfast_mark");
     complete_name(client, "job", HF_ONCE_OPTIONS(.tries = 1));
     in_released("REVOKE DELETE ON holdfast_mark FROM limited");
-    assert_status(HF_EREFUSED, hf_break(client, "job", NULL, NULL, NULL));
-    assert_status(HF_OK, hf_break(client, "unmarked", NULL, NULL, NULL));
+    assert_status(HF_EREFUSED, forget_mark(client, "job", NULL));
+    assert_status(HF_OK, forget_mark(client, "unmarked", NULL));
     must_close(client);
 }
 
@@ -458,7 +424,6 @@ static int run_cases(void)
         cmocka_unit_test(a_free_key_takes_two_trips_and_a_done_key_one),
         cmocka_unit_test(a_done_key_writes_nothing),
         cmocka_unit_test(a_given_up_key_writes_nothing),
-        cmocka_unit_test(breaking_a_mark_spares_the_next_run),
         cmocka_unit_test(a_list_of_marks_spans_pages),
         cmocka_unit_test(lost_replies_count_one_try_and_complete),
         cmocka_unit_test(half_a_completion_blocks_no_other_client),

@@ -43,6 +43,7 @@ static hf_lock *must_once(hf_client *client, const char *name)
 static void work_anew(hf_client *client, hf_lock *once, const char *name)
 {
     assert_status(HF_OK, hf_break(client, name, NULL, NULL, NULL));
+    assert_status(HF_OK, hf_forget(once, WAIT_MS, NULL));
     must_acquire(once, WAIT_MS);
     assert_status(HF_OK, hf_complete(once, "", 0, NULL));
 }

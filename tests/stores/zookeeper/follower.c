@@ -146,12 +146,12 @@ static void a_lagging_follower_shows_no_stale_mark(void **state)
     ahead = open_at(servers[leader].port, "", 0, 0);
     behind = open_at(servers[follower].port, "", 0, 0);
     for (int i = 0; i < 6; i++) {
-        bool breaks = i % 2 == 1;
+        bool forgets = i % 2 == 1;
         snprintf(name, sizeof name, "lagging-%d", i / 2);
         zk_server_freeze(&servers[follower]);
-        assert_status(HF_OK, breaks ? hf_break(ahead, name, NULL, NULL, NULL) : run_once(ahead, name, NULL));
+        assert_status(HF_OK, forgets ? forget_mark(ahead, name, NULL) : run_once(ahead, name, NULL));
         assert_int_equal(pthread_create(&thread, NULL, thaw_soon, &servers[follower]), 0);
-        assert_status(breaks ? HF_OK : HF_DONE, run_once(behind, name, NULL));
+        assert_status(forgets ? HF_OK : HF_DONE, run_once(behind, name, NULL));
         pthread_join(thread, NULL);
     }
     close_client(ahead);

@@ -308,7 +308,7 @@ static void a_late_sweep_spares_a_new_mark(void **state)
     rule = proxy_add(server_proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .match = "reborn", .skip = 2});
     listed(sweeper, NULL);
     assert_true(proxy_await(server_proxy, rule, 1, 20000));
-    assert_status(HF_OK, hf_break(client, "reborn", NULL, NULL, NULL));
+    assert_status(HF_OK, forget_mark(client, "reborn", NULL));
     assert_status(HF_OK, run_once(client, "reborn", NULL));
     net_heal(server_proxy);
     assert_status(HF_DONE, run_once(sweeper, "reborn", NULL));
@@ -404,7 +404,7 @@ static void a_damaged_mark_is_refused_until_it_is_broken(void **state)
     assert_status(HF_OK, run_once(client, "damaged", NULL));
     assert_int_equal(zoo_set(raw, mark_of("damaged"), "mark 1 done=1\n", 15, -1), ZOK);
     assert_status(HF_EREFUSED, run_once(client, "damaged", NULL));
-    assert_status(HF_OK, hf_break(client, "damaged", NULL, NULL, NULL));
+    assert_status(HF_OK, forget_mark(client, "damaged", NULL));
     assert_status(HF_OK, run_once(client, "damaged", NULL));
     close_client(client);
 }

@@ -149,7 +149,7 @@ function doneElsewhere({ key = '' }: TransactionOptions): HoldfastError {
   return new HoldfastError(
     'HF_MISMATCH',
     `the store has this period of ${quote(key)} as done, but this database has no mark of it; give each database ` +
-      "and each plain once() its own key. After a restore of the database, 'holdfast break' with that name lets the " +
+      "and each plain once() its own key. After a restore of the database, 'holdfast forget' with that name lets the " +
       'period run again',
   );
 }

@@ -85,7 +85,7 @@ class Once:
         store has the work as done and the database has no mark, as after a restore, it raises Mismatch.
 
         The with statement gives a `Job`. If `job.done` is true, whatever the block writes is rolled back. To repeat a
-        job, delete its row from the table holdfast_done, and call `Store.break_lock()`.
+        job, delete its row from the table holdfast_done, and run `holdfast forget NAME`.
 
         Args:
             db, refresh, expire, within, timeout, retries: These are the arguments of `Lock.transaction()`.

@@ -82,10 +82,10 @@ class Store(Factory):
         return LockStates(self._connection, encode_name(name), duration_ms("interval", interval) / 1000)
 
     def break_lock(self, name: Name) -> int:
-        """Remove the grants of `name` and its mark of `once()` by force, and return how many were removed.
+        """Remove the grants of `name` by force, and return how many were removed.
 
         Waiters stay in the queue. A holder may not notice its loss until its next renewal, so it may still be working
-        when the next holder starts.
+        when the next holder starts. Work that is done stays done, unless `once()` has `force=True`.
         """
         client, encoded = self._connection.client(), encode_name(name)
         for grant in _deadlock.grants_of(self._connection, encoded):

@@ -25,30 +25,15 @@ static int remove_claim(hf__etcd_op *op, hf_request *request, const hf__etcd_ent
     return commit_delete(op, request, key.text);
 }
 
-static int remove_mark(hf__etcd_op *op, hf_request *request)
-{
-    hf__etcd_key key;
-    int64_t      modified;
-    int          status;
-
-    hf__etcd_get(&op->call.request, HF__THEN, hf__etcd_mark_key(&key, op->etcd->config.folder, request->name));
-    status = hf__etcd_commit(op);
-    if ((modified = hf__etcd_next_get(&op->call.reply).modified) == 0)
-        return status;
-    hf__etcd_if_modified(&op->call.request, key.text, modified);
-    return commit_delete(op, request, key.text);
-}
-
-/* The mark goes first, so that the next holder does not see it. */
-static int remove_mark_and_holders(hf__etcd_op *op, hf_request *request)
+static int remove_holders(hf__etcd_op *op, hf_request *request)
 {
     size_t holders = hf__etcd_holders(op->queue.entries, op->queue.count);
-    int    status = remove_mark(op, request);
+    int    status = HF_OK;
     char   name[100];
 
     for (size_t i = 0; i < holders && status == HF_OK; i++)
         status = remove_claim(op, request, &op->queue.entries[i]);
-    if (status == HF_OK && holders == 0 && request->verdict.removed == 0 && op->queue.other_keys > 0)
+    if (holders == 0 && op->queue.other_keys > 0)
         return hf__fail(op->call.err, HF_EREFUSED, "the keys below \"%s\" are not locks, and were left unchanged",
                         hf__name_show(request->name, request->name_len, name, sizeof name));
     return status;
@@ -80,7 +65,7 @@ int hf__etcd_break(hf__etcd_op *op, hf_request *request)
     if ((status = hf__etcd_fetch_queue(op, request->name)) != HF_OK)
         return status;
     if (request->claim_hex == NULL)
-        return remove_mark_and_holders(op, request);
+        return remove_holders(op, request);
     entry = hf__etcd_queue_find(&op->queue, &id);
     if (request->forgets)
         return forget(op, request, entry);

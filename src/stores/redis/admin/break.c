@@ -35,7 +35,7 @@ static redisReply *run_script(const hf__admin *admin, const hf_id *id, const cha
     }
     hf__resp_script(&text, &hf__script_break, HF__ADMIN_KEYS + (with_last_key ? 1U : 0U), 6);
     hf__admin_keys(admin, &text, request->name, request->name_len);
-    if (with_last_key && id != NULL && !request->forgets)
+    if (with_last_key && !request->forgets)
         hf__admin_tombstone_key(admin, &text, request->name, request->name_len, id);
     else if (with_last_key)
         hf__admin_mark_key(admin, &text, request->name, request->name_len);
@@ -87,7 +87,7 @@ static int check_no_mark(const hf__admin *admin)
     reply = hf__admin_call_raw(admin, NULL, &text, &status);
     if (reply != NULL && reply->type == REDIS_REPLY_INTEGER && reply->integer > 0)
         status = hf__fail(&request->err, HF_EREFUSED,
-                          "\"%s\" is free, but its mark stays: the user may not write the keys " HF__ONCE_MARK ":*",
+                          "the mark of \"%s\" stays: the user may not write the keys " HF__ONCE_MARK ":*",
                           hf__name_show(request->name, request->name_len, name, sizeof name));
     freeReplyObject(reply);
     return status;
@@ -97,8 +97,9 @@ static int check_no_mark(const hf__admin *admin)
 static int break_claims(const hf__admin *admin, const hf_id *id)
 {
     int         status;
-    redisReply *reply = run_script(admin, id, "", true, &status);
-    bool        denied = reply != NULL && reply->type == REDIS_REPLY_ERROR && strncmp(reply->str, "NOPERM", 6) == 0;
+    redisReply *reply = run_script(admin, id, "", id != NULL, &status);
+    bool        denied =
+        id != NULL && reply != NULL && reply->type == REDIS_REPLY_ERROR && strncmp(reply->str, "NOPERM", 6) == 0;
 
     if (denied) {
         freeReplyObject(reply);
@@ -106,14 +107,14 @@ static int break_claims(const hf__admin *admin, const hf_id *id)
     }
     if (reply != NULL && is_well_formed(reply) && reply->element[2]->len > 0) { /* the first call has only looked */
         redisReply *first = reply;
-        reply = run_script(admin, id, first->element[2]->str, !denied, &status);
+        reply = run_script(admin, id, first->element[2]->str, false, &status);
         freeReplyObject(first);
     }
     reply = hf__admin_fail_on_error(admin, reply, &status);
     if (reply != NULL)
         status = parse_reply(admin, reply);
     freeReplyObject(reply);
-    return status == HF_OK && denied && (id == NULL || admin->request->forgets) ? check_no_mark(admin) : status;
+    return status == HF_OK && denied && admin->request->forgets ? check_no_mark(admin) : status;
 }
 
 int hf__redis_break(const hf__admin *admin)

@@ -1,10 +1,10 @@
 -- SPDX-License-Identifier: MIT
--- Forcibly removes one claim, or all grants and the mark of a name, and wakes waiters. A removed waiter gets a
+-- Forcibly removes one claim, or all grants of a name, and wakes waiters. A removed waiter gets a
 -- tombstone and a notification, so that it stops waiting. A mutex's grant that is removed by its id gets a tombstone
 -- too, because its client may not know of the grant yet, and would take it again.
 --
--- KEYS     The keys of one name, as listed in part_inspect.lua. Then the tombstone if one claim is removed, or else the
---          mark. That key is left out if an ACL denies it.
+-- KEYS     The keys of one name, as listed in part_inspect.lua. Then the tombstone if one claim is removed, or the
+--          mark for 'forget'. That key is left out if an ACL denies it.
 -- ARGV     1 the claim's id in hexadecimal, or '' for all grants
 --          2 the same id as it appears in an owner (40 decimal digits)
 --          3 time for the head of the fair queue to take a free lock (ms)
@@ -12,8 +12,8 @@
 --          5 '+' in a cluster, otherwise ''
 --          6 Without an id: what an earlier call has seen. Nothing else is removed (contract 29).
 --            With an id: 'forget' to remove only the mark, if that claim holds (contract 30), otherwise ''.
--- Returns  {number of removed claims and marks, type, seen}. The type is '' unless the key is not a lock and was left
---          unchanged. `seen` has a SHA-1 of each grant and mark that was spared. For 'forget', the number is 1 if the
+-- Returns  {number of removed claims, type, seen}. The type is '' unless the key is not a lock and was left
+--          unchanged. `seen` has a SHA-1 of each grant that was spared. For 'forget', the number is 1 if the
 --          claim holds.
 
 --#include part_inspect.lua
@@ -207,13 +207,6 @@ local function holds()
   return fields and fields[1] and is_target(fields[1].owner)
 end
 
--- A mark's first line has its writer and its time.
-local function break_mark(key)
-  local kind = type_of(key)
-  local line = kind == 'string' and redis.call('GET', key):match('^[^\n]*') or kind
-  return kind ~= 'none' and was_seen(line) and redis.call('DEL', key) or 0
-end
-
 if ARGV[6] == 'forget' then
   local held = holds()
   if held and KEYS[8] then
@@ -221,9 +214,8 @@ if ARGV[6] == 'forget' then
   end
   return replica_error(wake) or {held and 1 or 0, '', ''}
 end
-local marks = id == '' and KEYS[8] and break_mark(KEYS[8]) or 0
 if belongs_to_alias(lock) then
-  return {marks, '', table.concat(spared)}
+  return {0, '', ''}
 end
 local data = break_grants()
 if id ~= '' and removed == 0 then
@@ -234,4 +226,4 @@ if was_head or removed > 0 and redis.call('EXISTS', lock) == 0 then
     wake_next()
   end
 end
-return removed == 0 and replica_error(wake) or {removed + marks, data, table.concat(spared)}
+return removed == 0 and replica_error(wake) or {removed, data, table.concat(spared)}

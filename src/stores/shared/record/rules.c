@@ -418,10 +418,6 @@ static int break_claims(hf__change *change)
         return forget(change, &id);
     if (change->may_be_done) /* a second break would hit the next holder */
         return hf__fail(&request->err, HF_EUNREACHABLE, "the reply to the break was lost; look who holds the name now");
-    if (request->claim_hex == NULL && record->has_mark) {
-        hf__record_remove_mark(record);
-        request->verdict.removed++;
-    }
     for (size_t i = record->count; i-- > 0;) {
         hf__record_claim *claim = &record->claims[i];
         if (!is_to_break(claim, request->claim_hex != NULL ? &id : NULL))

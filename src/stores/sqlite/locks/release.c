@@ -117,7 +117,7 @@ int hf__txn_break(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes)
     if (status != HF_OK)
         return status;
     request->verdict.found = request->forgets && hf__sql_find_grant(&txn->queue, &id) != NULL;
-    if (request->claim_hex == NULL || request->verdict.found)
+    if (request->verdict.found)
         status = hf__txn_remove_mark(txn, &request->verdict.removed);
     txn->durable = request->verdict.removed > 0;
     if (status == HF_OK && !request->forgets)

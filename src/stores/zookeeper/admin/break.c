@@ -3,12 +3,13 @@
  * The break operation removes the nodes of the selected claims. With break=polite it writes __REVOKE__ into them
  * instead, which asks the holder to give up, as in Curator's revocable locks.
  */
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/id.h"
 #include "stores/zookeeper/admin/admin.h"
-#include "stores/zookeeper/admin/remove_mark.h"
 #include "stores/zookeeper/admin/walk.h"
+#include "stores/zookeeper/marks/mark.h"
 #include "stores/zookeeper/protocol/node_data.h"
 #include "stores/zookeeper/protocol/queue.h"
 #include "stores/zookeeper/session/call.h"
@@ -95,13 +96,47 @@ static const char *find_grant(const hf__zk_op *op)
     return NULL;
 }
 
-/* The mark goes before the grants, so that the next waiter does not find it. */
+static void answer(hf__zk_op *op, bool found)
+{
+    op->request->status = HF_OK;
+    op->request->verdict.found = found;
+    hf__zk_op_done(op);
+}
+
+static void on_forgotten(hf__zk_op *op)
+{
+    int rc = hf__zk_batch_rc(op);
+
+    if (rc != ZOK)
+        hf__zk_op_fail_rc(op, rc);
+    else
+        answer(op, op->calls[0].first_rc != ZNONODE);
+}
+
+/* Contract 30. A mark that was deleted and written again has the same version, so the delete depends on the grant. */
+static void forget(hf__zk_op *op, const char *grant)
+{
+    char         *mark = hf__zk_mark_path(op->zk->config.buckets_dir, op->request->name, op->request->name_len);
+    hf__zk_change changes[] = {
+        {.type = HF__ZK_CHECK_OP, .path = grant, .version = -1},
+        {.type = HF__ZK_DELETE_OP, .path = mark},
+    };
+
+    if (grant == NULL) {
+        answer(op, false);
+    } else if (mark == NULL) {
+        hf__zk_op_fail(op, HF_EEXHAUSTED, "out of memory for a path");
+    } else if (hf__zk_batch(op, 1, on_forgotten)) {
+        hf__zk_multi(op, changes, 2);
+        hf__zk_batch_sent(op);
+    }
+    free(mark);
+}
+
 static void on_walked(hf__zk_op *op)
 {
     if (op->request->forgets)
-        hf__zk_forget(op, find_grant(op));
-    else if (op->request->claim_hex == NULL && !op->zk->config.polite_break)
-        hf__zk_remove_mark(op, break_claims);
+        forget(op, find_grant(op));
     else
         break_claims(op);
 }

@@ -40,11 +40,6 @@ typedef struct hf__zk_walk {
     size_t            entry_count;
     bool              all_names, kazoo;
     hf__zk_step      *on_complete; /* runs when the walk is complete */
-
-    /* For remove_mark.c. */
-    int64_t      mark_zxid; /* the last change of the mark, when it was first read */
-    bool         mark_expired;
-    hf__zk_step *after_mark;
 } hf__zk_walk;
 
 /* Starts a walk. When `on_complete` runs, op->state is the hf__zk_walk. */

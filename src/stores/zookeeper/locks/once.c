@@ -169,8 +169,9 @@ static void withdraw_invalid(hf__zk_op *op)
     const char *path = op->claim->mark_path;
     char        printable[250];
 
-    op->status = hf__fail(&op->err, HF_EREFUSED, "the node \"%s\" is not a valid mark; break the name to remove it",
-                          hf__name_show(path, strlen(path), printable, sizeof printable));
+    op->status =
+        hf__fail(&op->err, HF_EREFUSED, "the node \"%s\" is not a valid mark; remove it with 'holdfast forget'",
+                 hf__name_show(path, strlen(path), printable, sizeof printable));
     hf__zk_withdraw(op, NULL);
 }
 

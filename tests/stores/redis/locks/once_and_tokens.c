@@ -104,7 +104,7 @@ static void a_late_copy_of_an_attempt_that_found_the_mark_takes_nothing(void **s
     acquirer_join(&late);
     assert_status_err(HF_DONE, late.status, &late.err);
 
-    assert_status(HF_OK, hf_break(client, "done", NULL, NULL, NULL));
+    assert_status(HF_OK, forget_mark(client, "done", NULL));
     int64_t before = scripts_run(server);
     proxy_release(server_proxy);
     assert_soon(scripts_run(server) > before);

@@ -386,7 +386,7 @@ static void once_is_refused_at_once_without_the_right_to_write_marks(void **stat
     redis_text(server, "ACL DELUSER locker");
 }
 
-static void a_break_reports_a_mark_that_it_may_only_read(void **state)
+static void a_forget_reports_a_mark_that_it_may_only_read(void **state)
 {
     hf_client *client;
     hf_error   err;
@@ -395,8 +395,8 @@ static void a_break_reports_a_mark_that_it_may_only_read(void **state)
     set_user(ALL_COMMANDS, KEYS_WITHOUT_MARKS " %R~holdfast_mark:*");
     redis_do(server, "SET holdfast_mark:{app:job} mark");
     assert_status_err(HF_OK, open_user(&client, "?prefix=app:", &err), &err);
-    assert_status_err(HF_EREFUSED, hf_break(client, "job", NULL, NULL, &err), &err);
-    assert_non_null(strstr(err.text, "its mark stays"));
+    assert_status_err(HF_EREFUSED, forget_mark(client, "job", &err), &err);
+    assert_non_null(strstr(err.text, "stays: the user may not write"));
     must_close(client);
     redis_text(server, "ACL DELUSER locker");
 }
@@ -419,7 +419,7 @@ int main(int argc, char **argv)
         fixture_test(a_name_outside_the_allowed_keys_is_refused),
         fixture_test(an_acl_from_before_marks_allows_release_list_and_break),
         fixture_test(once_is_refused_at_once_without_the_right_to_write_marks),
-        fixture_test(a_break_reports_a_mark_that_it_may_only_read),
+        fixture_test(a_forget_reports_a_mark_that_it_may_only_read),
     };
     if (argc != 2) {
         fprintf(stderr, "usage: %s PAGE\n", argv[0]);

@@ -128,17 +128,6 @@ static int delete_mark(hf__db *db, hf__db_conn *conn, hf__batch *batch, hf_reque
     return status;
 }
 
-int hf__db_remove_mark(hf__db *db, hf__db_conn *conn, hf__batch *batch, hf_request *request)
-{
-    hf__sql_mark mark = {.found = NULL};
-    int          status = read_mark_to_delete(db, conn, batch, request, &mark);
-
-    if (status == HF_OK && mark.found != NULL)
-        status = delete_mark(db, conn, batch, request, mark.found);
-    hf__sql_mark_clear(&mark);
-    return status;
-}
-
 static int find_grant(hf__db *db, hf__db_conn *conn, hf__batch *batch, hf_request *request, const hf_id *id)
 {
     hf__db_queue     q = {.id = NULL};

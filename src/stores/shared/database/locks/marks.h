@@ -13,7 +13,6 @@ void hf__db_add_write_mark(hf__batch *batch, int statement, const hf_request *re
 int  hf__db_keep_failed_try(hf__db *db, hf__db_conn *conn, hf__batch *batch, hf_request *request);
 int  hf__db_create_marks(hf__db *db, hf__db_conn *conn, hf__batch *batch, hf_request *request);
 int  hf__db_find_completion(hf__db *db, hf__db_conn *conn, hf__batch *batch, hf_request *request);
-int  hf__db_remove_mark(hf__db *db, hf__db_conn *conn, hf__batch *batch, hf_request *request);
 int  hf__db_forget(hf__db *db, hf__db_conn *conn, hf__batch *batch, hf_request *request, const hf_id *grant);
 
 /* Whether the connection's last batch failed for lack of a table or a privilege. If so, hf__db_explain_marks() writes

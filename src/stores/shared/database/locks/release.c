@@ -386,8 +386,6 @@ static void unlock_on_other_conns(hf__db *db, int done, const hf__db_queue *q, i
     }
 }
 
-/* The queue is read before the mark is removed, so that the run which this permits is not broken. The grants are
- * removed last, so that the next waiter does not find the mark. */
 int hf__db_break(hf__db *db, hf_request *request)
 {
     release_state op = {.db = db, .request = request, .name = request->name, .len = request->name_len};
@@ -406,8 +404,6 @@ int hf__db_break(hf__db *db, hf_request *request)
         return status;
     }
     status = read_queue(&op, &q);
-    if (status == HF_OK && request->claim_hex == NULL)
-        status = hf__db_remove_mark(db, op.conn, &op.batch, request);
     if (status == HF_OK) {
         select_broken(&q, request->claim_hex != NULL ? &id : NULL);
         status = remove_broken(&op, &q);

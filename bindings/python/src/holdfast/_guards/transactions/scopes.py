@@ -222,7 +222,7 @@ class OnceInStore(_OfJob[Job]):
         elif row is None and not self._may_have_expired():
             raise Mismatch(
                 f"the store has {job.name!r:.100} as done, but this database has no mark of it; give each database its "
-                "own key, or use holdfast.once_in(). After a restore, `holdfast break` lets the work run again"
+                "own key, or use holdfast.once_in(). After a restore, `holdfast forget` lets the work run again"
             )
 
     def _may_have_expired(self) -> bool:

@@ -111,7 +111,7 @@ final class Attempt<X extends Transaction, T> {
                 "the store has this period of " + key + " as done, but this database "
                         + "has no mark of it; "
                         + "give each database and each plain once its own key, or after a restore of the "
-                        + "database, let the period run again with 'holdfast break " + key + "'");
+                        + "database, let the period run again with 'holdfast forget " + key + "'");
     }
 
     /**
