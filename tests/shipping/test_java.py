@@ -75,7 +75,7 @@ def run(tmp_path, repository):
 
 def test_the_two_jars_suffice(run, tmp_path):
     write_program(tmp_path)
-    run(block("docs/guide/java.md", "sh", "java -cp"))
+    run(block("docs/guide/java.md", "sh", "java -cp").removeprefix("HOLDFAST_STORE=sqlite: "))
 
 
 @pytest.mark.parametrize("module", MODULES)

@@ -4,6 +4,7 @@ import static java.nio.file.StandardOpenOption.CREATE;
 
 import holdfast.Grant;
 import holdfast.HoldfastException;
+import holdfast.Option;
 import holdfast.Store;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -69,7 +70,7 @@ final class Service {
     private Void runJobs() throws Exception {
         for (int next = 1; ; next++) {
             int number = next;
-            store.once(prefix + "-job-" + number, grant -> work(number));
+            store.once(prefix + "-job-" + number, grant -> work(number), Option.keep(Duration.ofDays(7)));
         }
     }
 

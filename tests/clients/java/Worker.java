@@ -27,6 +27,7 @@ import java.util.concurrent.locks.LockSupport;
 
 /** The Java worker of the contract test. ../workers.py describes the commands that all workers have. */
 final class Worker {
+    static final Option KEEP = Option.keep(Duration.ofHours(1));
     static final BufferedReader INPUT = new BufferedReader(new InputStreamReader(System.in, UTF_8));
     static Store store;
     static Grant grant;
@@ -104,8 +105,8 @@ final class Worker {
             case "left" -> result = grant.left().toMillis();
             case "release" -> grant.close();
             case "crowd" -> crowd(w[1], Integer.parseInt(w[2]), new PrintStream(new FileOutputStream(w[3], true)));
-            case "once" -> result = store.once(w[1], held -> w[3], Option.request(w[2].getBytes(UTF_8)));
-            case "once_paused" -> result = store.once(w[1], held -> pause());
+            case "once" -> result = store.once(w[1], held -> w[3], Option.request(w[2].getBytes(UTF_8)), KEEP);
+            case "once_paused" -> result = store.once(w[1], held -> pause(), KEEP);
             case "lease" -> store.asLock(w[1]).lock(Long.parseLong(w[2]), TimeUnit.MILLISECONDS);
             case "is_held" -> result = store.asLock(w[1]).isHeldByCurrentThread();
             case "unlock" -> store.asLock(w[1]).unlock();

@@ -19,6 +19,7 @@ abstract class Bank {
     static final Server SERVER = server(null);
     static final HikariDataSource POOL = Pools.hikari(SERVER);
     static final Store STORE = Store.open("memory:");
+    static final Option KEEP = Option.keep(Duration.ofHours(1));
     static final Option NO_WAIT = Option.waitAtMost(Duration.ZERO);
     /** It has its own pool, so it sees only what is committed, and commits at once. */
     static final JdbcTemplate OUTSIDE = new JdbcTemplate(Pools.hikari(SERVER));

@@ -296,13 +296,13 @@ class HibernateTest extends Bank {
     @Test
     void aStoresOnceIsRefusedOnlyForTheChangesOfItsOwnWork() throws Exception {
         assertThrows(IOException.class, () -> JPA.inTransaction(() -> {
-            assertCode("HF_ETRANSACTION", () -> STORE.once(id + "-first", grant -> "paid " + account().balance++));
-            assertCode("HF_ETRANSACTION", () -> STORE.once(id + "-second", grant -> "paid " + account().balance++));
-            STORE.once(id + "-gateway", grant -> "charged");
+            assertCode("HF_ETRANSACTION", () -> STORE.once(id + "-first", grant -> "" + account().balance++, KEEP));
+            assertCode("HF_ETRANSACTION", () -> STORE.once(id + "-second", grant -> "" + account().balance++, KEEP));
+            STORE.once(id + "-gateway", grant -> "charged", KEEP);
             throw new IOException();
         }));
-        assertEquals("again", STORE.once(id + "-first", grant -> "again"));
-        assertEquals("again", STORE.once(id + "-second", grant -> "again"));
-        assertEquals("charged", STORE.once(id + "-gateway", grant -> "again"));
+        assertEquals("again", STORE.once(id + "-first", grant -> "again", KEEP));
+        assertEquals("again", STORE.once(id + "-second", grant -> "again", KEEP));
+        assertEquals("charged", STORE.once(id + "-gateway", grant -> "again", KEEP));
     }
 }

@@ -93,7 +93,7 @@ class JdbcTransactionsTest extends Bank {
         Codec<Double> rounded = Codec.jsonCopy(number -> Long.toString(Math.round(number)), Double::valueOf);
         for (double result : new double[] {1.25, 7}) {
             assertEquals(1.0, transactions.once(id, rounded, transaction -> result));
-            assertEquals(1.0, STORE.once(id, rounded, grant -> result));
+            assertEquals(1.0, STORE.once(id, rounded, grant -> result, KEEP));
         }
     }
 

@@ -92,17 +92,17 @@ class OpenTransactionTest extends Bank {
     @Test
     void onceThatWritesFailsAndSoDoesItsTransaction() throws Exception {
         assertCode("HF_ETRANSACTION", () -> bank.inTransaction(
-                () -> assertCode("HF_ETRANSACTION", () -> STORE.once(id, grant -> pay()))));
+                () -> assertCode("HF_ETRANSACTION", () -> STORE.once(id, grant -> pay(), KEEP))));
         assertCode("HF_ETRANSACTION", () -> new JdbcTransactions(STORE, POOL).run(id + "-other",
-                tx -> assertCode("HF_ETRANSACTION", () -> STORE.once(id, grant -> pay(tx.connection())))));
-        assertEquals("again", STORE.once(id, grant -> "again"));
+                tx -> assertCode("HF_ETRANSACTION", () -> STORE.once(id, grant -> pay(tx.connection()), KEEP))));
+        assertEquals("again", STORE.once(id, grant -> "again", KEEP));
         assertEquals(0, balance(id));
     }
 
     @Test
     void aRollbackDoesNotRepeatWorkOutsideTheDatabase() throws Exception {
-        rollBackAfter(() -> pay() + STORE.once(id, grant -> "charged " + bank.read(id)) + pay());
-        assertEquals("charged 1", STORE.once(id, grant -> "again"));
+        rollBackAfter(() -> pay() + STORE.once(id, grant -> "charged " + bank.read(id), KEEP) + pay());
+        assertEquals("charged 1", STORE.once(id, grant -> "again", KEEP));
     }
 
     @Test
@@ -179,9 +179,9 @@ class OpenTransactionTest extends Bank {
         String read = readOfAria();
         assertCode("HF_ETRANSACTION", () -> bank.inTransaction(() -> {
             bank.send(read);
-            return STORE.once(id, grant -> pay());
+            return STORE.once(id, grant -> pay(), KEEP);
         }));
-        assertEquals("again", STORE.once(id, grant -> "again"));
+        assertEquals("again", STORE.once(id, grant -> "again", KEEP));
     }
 
     @Test
@@ -242,9 +242,9 @@ class OpenTransactionTest extends Bank {
             return new SpringGuards(druid).onceIn(id + "-Größe", () -> pay(DataSourceUtils.getConnection(druid)));
         });
         assertThrows(IOException.class, () -> walled.inTransaction(() -> {
-            throw new IOException(STORE.once(id, grant -> "charged"));
+            throw new IOException(STORE.once(id, grant -> "charged", KEEP));
         }));
-        assertEquals("charged", STORE.once(id, grant -> "again"));
+        assertEquals("charged", STORE.once(id, grant -> "again", KEEP));
         assertEquals(1, balance(id));
     }
 }

@@ -5,11 +5,13 @@ import holdfast.Codec;
 import holdfast.Grant;
 import holdfast.Jdbc;
 import holdfast.JdbcTransactions;
+import holdfast.Option;
 import holdfast.Store;
 import java.io.File;
 import java.net.URL;
 import java.net.URLClassLoader;
 import java.sql.Connection;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -29,7 +31,8 @@ class OptionalLibrariesTest extends Bank {
                 try (Grant grant = store.lock(id); Connection connection = pool.getConnection()) {
                     connection.setAutoCommit(false);
                     grant.guard(connection);
-                    return store.once(id + "-job", job -> Jdbc.onceIn(connection, id, () -> "again"));
+                    Option keep = Option.keep(Duration.ofHours(1));
+                    return store.once(id + "-job", job -> Jdbc.onceIn(connection, id, () -> "again"), keep);
                 }
             }
         }

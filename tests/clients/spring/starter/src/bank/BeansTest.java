@@ -19,6 +19,7 @@ import java.net.URL;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.Lock;
@@ -27,27 +28,39 @@ import net.javacrumbs.shedlock.core.LockProvider;
 import net.javacrumbs.shedlock.spring.annotation.EnableSchedulerLock;
 import net.javacrumbs.shedlock.spring.annotation.SchedulerLock;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.mockito.Mockito;
 import org.springframework.boot.test.context.FilteredClassLoader;
-import org.springframework.boot.test.system.CapturedOutput;
-import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.integration.support.locks.LockRegistry;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.test.util.ReflectionTestUtils;
 
 /** The beans that the starter declares, and its properties. */
-@ExtendWith(OutputCaptureExtension.class)
 class BeansTest {
-    private static final String WARNING = "exclude no other machine";
+    static class Mailer {
+        @Once(key = "'mail'", keep = "1h")
+        public void send() {}
+    }
 
-    /** The test's script points the default store at a file of its own. */
+    record Reader(Store store) {}
+
+    @ParameterizedTest
+    @ValueSource(classes = {WithShedLock.class, Mailer.class, Reader.class})
+    void aBeanThatNeedsAStoreDoesNotStartWithoutOne(Class<?> bean) {
+        for (String lazy : List.of("holdfast.lazy=false", "holdfast.lazy=true")) {
+            APPLICATION.withPropertyValues("holdfast.url=", lazy)
+                    .withBean(bean)
+                    .run(context -> assertThat(context).getFailure().hasStackTraceContaining("set holdfast.url"));
+        }
+    }
+
     @Test
-    void withoutAUrlItWarns(CapturedOutput output) {
-        APPLICATION.run(context -> assertThat(output).doesNotContain(WARNING));
+    void shedLockWithAnotherProviderNeedsNoStore() {
         APPLICATION.withPropertyValues("holdfast.url=")
+                .withBean(LockProvider.class, () -> lock -> Optional.empty())
                 .withBean(WithShedLock.class)
-                .run(context -> assertThat(output).contains(WARNING, "holdfast.url=spring.data.redis"));
+                .run(context -> assertThat(context).hasNotFailed());
     }
 
     /** The indicator's types differ between Boot 3 and 4. */
@@ -103,7 +116,7 @@ class BeansTest {
 
     static class OfTenant {
         @Locked(key = "'account'")
-        @Once(key = "'order'")
+        @Once(key = "'order'", keep = "1h")
         String charge(Supplier<String> work) {
             return work.get();
         }
@@ -175,7 +188,7 @@ class BeansTest {
         @Locked(key = "'product:' + #ids")
         void joined(Object ids) {}
 
-        @Once(key = "'basket:' + #ids")
+        @Once(key = "'basket:' + #ids", keep = "1h")
         void once(List<Integer> ids) {}
 
         @Locked(key = "#ids.!['product:' + #this]")

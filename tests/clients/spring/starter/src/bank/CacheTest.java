@@ -68,7 +68,7 @@ class CacheTest {
         }
 
         @Locked(key = "'wallet'")
-        @Once(key = "'order'")
+        @Once(key = "'order'", keep = "1h")
         @CacheEvict
         public void once() {
             Support.depositIn(DATABASE);

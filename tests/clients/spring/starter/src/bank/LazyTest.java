@@ -9,7 +9,6 @@ import static bank.Support.standbys;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
-import holdfast.Store;
 import holdfast.spring.LockContext;
 import holdfast.spring.Once;
 import java.io.IOException;
@@ -186,15 +185,6 @@ class LazyTest {
         String nodes = "holdfast.url=redlock://127.0.0.1:%1$d,127.0.0.2:%1$d,127.0.0.3:%1$d".formatted(port);
         APPLICATION.withPropertyValues(LAZY, nodes).withUserConfiguration(Job.class).run(context -> {
             await(() -> standbys() > 0);
-        });
-    }
-
-    @Test
-    void theWarningOfALocalStoreComesWithItsFirstUse(CapturedOutput output) {
-        APPLICATION.withPropertyValues(LAZY, "holdfast.url=").run(context -> {
-            assertThat(output).doesNotContain("exclude no other machine");
-            context.getBean(Store.class).lock(Support.newName()).close();
-            assertThat(output).containsOnlyOnce("exclude no other machine");
         });
     }
 

@@ -64,24 +64,24 @@ class LockTest {
             return work.get();
         }
 
-        @Once(key = "#key")
+        @Once(key = "#key", keep = "1h")
         Map<String, Optional<Set<Long>>> nested(String key, Callable<Map<String, Optional<Set<Long>>>> work)
                 throws Exception {
             return work.call();
         }
 
         @Locked(key = "#key")
-        @Once(key = "#key")
+        @Once(key = "#key", keep = "1h")
         long number(String key, Callable<Long> work) throws Exception {
             return work.call();
         }
 
-        @Once(key = "#key")
+        @Once(key = "#key", keep = "1h")
         Object anything(String key, Object result) {
             return result;
         }
 
-        @Once(key = "#key", maxHold = "200ms")
+        @Once(key = "#key", keep = "1h", maxHold = "200ms")
         void hanging(String key) throws Exception {
             LockContext.current().lost().get();
         }

@@ -40,7 +40,7 @@ import org.springframework.transaction.annotation.Transactional;
 /** The examples of docs/guide/spring.md and README.md, word for word, on H2. RecipeTest runs them on servers. */
 @TestPropertySource(properties = "spring.datasource.url=jdbc:h2:mem:manual")
 @Import(ManualTest.Shop.class)
-@SpringBootTest(properties = {"holdfast.url=memory:", "holdfast.require-shared=false"})
+@SpringBootTest(properties = "holdfast.url=memory:")
 class ManualTest {
     record Receipt(String order, int balance) {}
 

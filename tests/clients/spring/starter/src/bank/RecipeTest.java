@@ -60,7 +60,6 @@ class RecipeTest {
                 .toArray(String[]::new);
         String[] servers = {
             "--holdfast.url=sqlite:" + folder + "/locks.db",
-            "--holdfast.require-shared=false",
             "--spring.datasource.url=" + DATABASE.getUrl()
         };
         for (int i = 0; i < 2; i++) {

@@ -201,6 +201,12 @@ class RefusalTest {
         void work() {}
     }
 
+    @Refused("give keep")
+    static class MarkWithoutEnd {
+        @Once(key = "'name'")
+        void work() {}
+    }
+
     @Refused("give its period")
     static class JobWithoutPeriod {
         @Scheduled(fixedRate = 1000)

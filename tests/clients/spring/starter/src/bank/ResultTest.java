@@ -134,7 +134,7 @@ class ResultTest {
     }
 
     static class Wrapping {
-        @Once(key = "'wrapped'")
+        @Once(key = "'wrapped'", keep = "1h")
         Result<Page<String>> wrapped() {
             return null;
         }

@@ -42,7 +42,7 @@ class SelfCallTest {
         void deposit(long id, double amount) {}
 
         @Override
-        @Once(key = "#message")
+        @Once(key = "#message", keep = "1h")
         void handle(String message) {}
 
         @Override
@@ -198,7 +198,7 @@ class SelfCallTest {
             charge(id, 1);
         }
 
-        @Once(key = "#id")
+        @Once(key = "#id", keep = "1h")
         void wrongMark(String id, TransactionTemplate template) {
             template.executeWithoutResult(status -> charge(id));
         }

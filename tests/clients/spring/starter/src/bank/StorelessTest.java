@@ -108,19 +108,36 @@ class StorelessTest {
             assertThat(health(context)).startsWith("UP").contains("not in use");
             assertThat(ProcessHandle.current().children()).isSubsetOf(earlier);
             assertThat(output).doesNotContain("WARN");
-            context.getBean(Store.class).lock(newName()).close();
-            assertThat(health(context)).contains("url=sqlite:");
-            assertThat(output).contains("exclude no other machine");
+            assertCode("HF_EINVALID", () -> context.getBean(Store.class).lock(newName()));
         });
     }
 
     record Command(TransactionLocker locker) {}
 
     @Test
-    void theBeanNeedsNoStoreButOtherAnnotationsOpenIt(CapturedOutput output) {
+    void theBeanNeedsNoStoreButOtherAnnotationsDo() {
         application(DATABASE, Command.class).run(context -> assertThat(health(context)).contains("not in use"));
         application(DATABASE, Cashier.class, Teller.class)
-                .run(context -> assertThat(output).contains("exclude no other machine"));
+                .run(context -> assertThat(context).getFailure().hasStackTraceContaining("Teller needs a store"));
+    }
+
+    static class Orders {
+        @Once(key = "#key")
+        @Transactional
+        public int charge(String key, Callable<Integer> work) throws Exception {
+            return work.call();
+        }
+    }
+
+    @Test
+    void aKeyInTheDatabaseNeedsNoStore() {
+        AtomicInteger runs = new AtomicInteger();
+        String key = newName();
+        application(DATABASE, Orders.class).run(context -> {
+            assertThat(inCrowd(8, () -> context.getBean(Orders.class).charge(key, runs::incrementAndGet)))
+                    .containsOnly(1);
+            assertThat(health(context)).contains("not in use");
+        });
     }
 
     @Test
@@ -134,7 +151,7 @@ class StorelessTest {
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
     void aRollbackToASavepointEndsOnlyLaterPermissions(boolean isOfStore) {
-        application(DATABASE, Cashier.class, Teller.class).run(context -> {
+        application(DATABASE, Cashier.class, Teller.class).withPropertyValues("holdfast.url=memory:").run(context -> {
             Cashier cashier = context.getBean(Cashier.class);
             Callable<?> locked = isOfStore
                     ? () -> context.getBean(Teller.class).locked(WALLET, () -> depositIn(DATABASE))

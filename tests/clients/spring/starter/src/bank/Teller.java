@@ -153,7 +153,7 @@ class Teller {
     }
 
     @Locked(key = "#id")
-    @Once(key = "'order:' + #id")
+    @Once(key = "'order:' + #id", keep = "1h")
     String onceInStore(String id, Callable<String> work) throws Exception {
         return work.call();
     }

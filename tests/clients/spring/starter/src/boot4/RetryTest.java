@@ -18,7 +18,7 @@ class RetryTest {
     @EnableResilientMethods
     static class Service {
         @Retryable(delay = 1)
-        @Once(key = "'work'")
+        @Once(key = "'work'", keep = "1h")
         int work(Set<LockContext> tries) {
             tries.add(LockContext.current());
             if (tries.size() < 3) throw new IllegalStateException();

@@ -64,7 +64,7 @@ class DynamicDataSourceTest {
 
     static class Unguarded {
         @Locked(key = "#key")
-        @Once(key = "#key")
+        @Once(key = "#key", keep = "1h")
         @DSTransactional
         public String once(String key, Callable<String> work) throws Exception {
             return work.call();

@@ -14,18 +14,17 @@ import java.util.Map;
  */
 record Mark(String key, String request, long keep) {
     private static final int KEY_MAX = 2048;
-    private static final long DAY = 86_400_000;
     /** Over 3,000 years, and the most that the schema takes. */
     static final long FOREVER = 100_000_000_000_000L;
 
-    static final long STORE_KEEP_MAX = 366 * DAY;
+    static final long STORE_KEEP_MAX = 366 * 86_400_000L;
 
-    /** Checks the key, and takes the options request and keep. */
+    /** Checks the key, and takes the options request and keep. A period gets its lifetime from {@link #inPeriod}. */
     static Mark of(String key, Map<String, Object> options) {
         if (!isKey(key)) {
             throw HoldfastException.of("HF_EINVALID", "a key needs 1 to 2,048 bytes in UTF-8, and no lone surrogate");
         }
-        long keep = (Long) options.getOrDefault("keep", options.containsKey("every") ? DAY : FOREVER);
+        long keep = (Long) options.getOrDefault("keep", options.containsKey("every") ? STORE_KEEP_MAX : FOREVER);
         return new Mark(key, (String) options.getOrDefault(Option.REQUEST, ""), keep);
     }
 

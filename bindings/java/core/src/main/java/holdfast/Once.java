@@ -8,6 +8,12 @@ import java.util.Map;
 /** One call of {@link Store#once}. */
 record Once<T>(Store store, String name, Codec<T> codec, Map<String, Object> options) {
     <E extends Exception> T run(Store.TypedWork<T, E> work) throws E, InterruptedException {
+        Names.check(name);
+        if (!options.containsKey("keep") && !options.containsKey("every")) {
+            String text = "a store forgets that " + name + " is done, so say when: give Option.keep, longer than the "
+                    + "latest repeat that you expect, or Option.every for a periodic job";
+            throw HoldfastException.of("HF_EINVALID", text);
+        }
         Grant grant = store.acquire("once", List.of(name), options);
         if (grant.reply.is("HF_DONE")) return decode(grant.reply.text("result"));
         store.holds().bind(grant);

@@ -281,8 +281,8 @@ public final class Option {
      * Sets how long work is remembered as done. The mark of a period lasts at least as long as that period.
      *
      * @param time at least 100 ms. A mark in a database, as of {@link Transactions#once}, lasts for ever by default,
-     *     unless the work has {@link #every}. A mark in a store, as of {@link Store#once}, lasts a day by default, and
-     *     at most 366 days
+     *     unless the work has {@link #every}. {@link Store#once} needs this option or {@code every}, and keeps
+     *     a mark for at most 366 days
      * @return an option for work that is done once
      */
     public static Option keep(Duration time) {

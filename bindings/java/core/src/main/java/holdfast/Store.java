@@ -75,8 +75,8 @@ public final class Store implements AutoCloseable {
     }
 
     /**
-     * Opens the machine's store: {@code $HOLDFAST_STORE}, or else the URL in {@code /etc/holdfast/store}, or else a
-     * local file that excludes no other machine.
+     * Opens the machine's store: {@code $HOLDFAST_STORE}, or else the URL in {@code /etc/holdfast/store}. If
+     * neither names one, it fails with {@code HF_EINVALID}. The URL {@code sqlite:} names a file for one machine.
      *
      * @param options {@link Option#requireShared}, {@link Option#lazy} and {@link Option#watchdog}
      * @return the store, which is connected unless it is lazy
@@ -278,8 +278,9 @@ public final class Store implements AutoCloseable {
 
     /**
      * Runs the work under the mutex of this name, unless the work has succeeded before. After a success the store keeps
-     * a <em>mark</em> with the result, by default for a day. If the store fails to take the mark, the call goes on
-     * trying for up to 30 s. The work runs again if its process dies between the work and the mark;
+     * a <em>mark</em> with the result, for the time of {@link Option#keep} or the period of {@link Option#every}. A
+     * call with neither fails with {@code HF_EINVALID}. If the store fails to take the mark, the call goes on trying
+     * for up to 30 s. The work runs again if its process dies between the work and the mark;
      * {@link Transactions#once} and {@link Jdbc#onceIn} have no such gap.
      *
      * <p>Work that returns on an interrupted thread may have stopped early, so it is not marked done. If the work

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 package holdfast;
 
+import static holdfast.Support.KEEP;
 import static holdfast.Support.NO_WAIT;
 import static holdfast.Support.PATIENCE;
 import static holdfast.Support.assertCode;
@@ -128,7 +129,7 @@ class MetricsInOwnJvm {
         store.asLock("a").lock();
         store.asLock("a").lock();
         store.asLock("a").lockInterruptibly();
-        for (int i = 0; i < 2; i++) store.once("b", grant -> "done");
+        for (int i = 0; i < 2; i++) store.once("b", grant -> "done", KEEP);
         assertEquals(2, value("acquires_total", "acquired"));
         assertEquals(2, value("acquires_total", "reentered"));
         assertEquals(1, value("prefix_waits_total", "a"));

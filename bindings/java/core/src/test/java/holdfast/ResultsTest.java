@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 package holdfast;
 
+import static holdfast.Support.KEEP;
 import static holdfast.Support.assertCode;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
@@ -86,9 +87,9 @@ class ResultsTest {
                 String expected = vector.get("text").isObject()
                         ? null
                         : vector.get("bytes").asString();
-                assertEquals(expected, store.once("a", again -> "again"));
+                assertEquals(expected, store.once("a", again -> "again", KEEP));
             } else {
-                assertCode("HF_RESULT_LOST", () -> store.once("a", again -> "again"));
+                assertCode("HF_RESULT_LOST", () -> store.once("a", again -> "again", KEEP));
             }
         }
     }
@@ -96,8 +97,8 @@ class ResultsTest {
     @Test
     void onceStoresNoLoneSurrogate() throws Exception {
         try (Store store = Store.open("memory:")) {
-            assertEquals("\ud800", store.once("a", grant -> "\ud800"));
-            assertCode("HF_RESULT_LOST", () -> store.once("a", grant -> "again"));
+            assertEquals("\ud800", store.once("a", grant -> "\ud800", KEEP));
+            assertCode("HF_RESULT_LOST", () -> store.once("a", grant -> "again", KEEP));
         }
     }
 

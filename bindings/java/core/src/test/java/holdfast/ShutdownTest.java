@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 package holdfast;
 
+import static holdfast.Support.KEEP;
 import static holdfast.Support.NO_WAIT;
 import static holdfast.Support.PATIENCE;
 import static holdfast.Support.assertCode;
@@ -47,13 +48,16 @@ class ShutdownTest {
     void aBoundedCloseEndsWaitsAndLetsWorkFinish() throws Exception {
         Grant busy = other.lock("busy");
         CountDownLatch begun = new CountDownLatch(1);
-        Future<String> job = start(() -> store.once("job", grant -> {
-            begun.countDown();
-            assertCode("HF_ECLOSED", () -> store.lock("busy", Option.fair()));
-            assertCode("HF_ECLOSED", () -> store.lock("free"));
-            assertTrue(grant.isHeld());
-            return "first";
-        }));
+        Future<String> job = start(() -> store.once(
+                "job",
+                grant -> {
+                    begun.countDown();
+                    assertCode("HF_ECLOSED", () -> store.lock("busy", Option.fair()));
+                    assertCode("HF_ECLOSED", () -> store.lock("free"));
+                    assertTrue(grant.isHeld());
+                    return "first";
+                },
+                KEEP));
         begun.await();
         Thread.currentThread().interrupt();
         assertTrue(store.close(PATIENCE));
@@ -99,7 +103,7 @@ class ShutdownTest {
             Thread.currentThread().interrupt();
             return "part";
         };
-        assertCode("HF_CANCELLED", () -> store.once("job", stopsEarly));
+        assertCode("HF_CANCELLED", () -> store.once("job", stopsEarly, KEEP));
         assertTrue(Thread.interrupted());
         assertEquals("whole", other.once("job", grant -> "whole", NO_WAIT));
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 package holdfast;
 
+import static holdfast.Support.KEEP;
 import static holdfast.Support.NO_WAIT;
 import static holdfast.Support.assertCode;
 import static org.junit.jupiter.api.Assertions.*;
@@ -122,8 +123,8 @@ class StoreTest {
         Store.Work<IOException> fails = grant -> {
             throw new IOException();
         };
-        assertThrows(IOException.class, () -> store.once("a", fails, Option.tries(1)));
-        assertCode("HF_GAVE_UP", () -> store.once("a", fails, Option.tries(1)));
+        assertThrows(IOException.class, () -> store.once("a", fails, Option.tries(1), KEEP));
+        assertCode("HF_GAVE_UP", () -> store.once("a", fails, Option.tries(1), KEEP));
         Option[] day = {
             Option.every("day"), Option.zone(ZoneOffset.UTC), Option.offset(HOUR), Option.period("2020-02-29")
         };
@@ -131,19 +132,22 @@ class StoreTest {
         assertEquals("2020-02-29", store.once("b", fails, day));
         assertCode(
                 "HF_LOST",
-                () -> store.once("c", grant -> "" + grant.lost().join(), Option.lease(Duration.ofSeconds(1))));
+                () -> store.once("c", grant -> "" + grant.lost().join(), Option.lease(Duration.ofSeconds(1)), KEEP));
+        assertTrue(assertCode("HF_EINVALID", () -> store.once("c", fails))
+                .getMessage()
+                .contains("Option.keep"));
         store.once("c", grant -> null, Option.keep(HOUR));
-        assertNull(store.once("c", fails));
+        assertNull(store.once("c", fails, KEEP));
     }
 
     @Test
     void onceKeepsATypedResultOrMarksItLost() throws Exception {
         Codec<Long> numbers = Codec.json(String::valueOf, Long::valueOf);
-        assertEquals(1L, store.once("a", numbers, grant -> 1L));
-        assertEquals(1L, store.once("a", numbers, grant -> 2L));
+        assertEquals(1L, store.once("a", numbers, grant -> 1L, KEEP));
+        assertEquals(1L, store.once("a", numbers, grant -> 2L, KEEP));
         Codec<Long> broken = Codec.json(String::valueOf, json -> 0L);
-        assertEquals(1L, store.once("b", broken, grant -> 1L));
-        assertCode("HF_RESULT_LOST", () -> store.once("b", broken, grant -> 2L));
+        assertEquals(1L, store.once("b", broken, grant -> 1L, KEEP));
+        assertCode("HF_RESULT_LOST", () -> store.once("b", broken, grant -> 2L, KEEP));
     }
 
     /** At any hour, one of the zones has another date than the host. */
@@ -168,9 +172,9 @@ class StoreTest {
     @Test
     void aPayloadMayHaveAnySizeButANameMayNot() throws Exception {
         Option payload = Option.request(new byte[5_000_000]);
-        assertEquals("first", store.once("a", grant -> "first", payload, Option.note("n".repeat(5_000_000))));
-        assertEquals("first", store.once("a", grant -> "again", payload));
-        assertCode("HF_MISMATCH", () -> store.once("a", grant -> "again", Option.request(new byte[5_000_001])));
+        assertEquals("first", store.once("a", grant -> "first", payload, Option.note("n".repeat(5_000_000)), KEEP));
+        assertEquals("first", store.once("a", grant -> "again", payload, KEEP));
+        assertCode("HF_MISMATCH", () -> store.once("a", grant -> "again", Option.request(new byte[5_000_001]), KEEP));
         String message = assertThrows(HoldfastException.class, () -> store.lock("n".repeat(5_000_000)))
                 .getMessage();
         assertTrue(message.contains("1,024 bytes") && message.length() < 300, message);

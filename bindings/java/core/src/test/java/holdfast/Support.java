@@ -20,6 +20,7 @@ import org.junit.jupiter.api.function.Executable;
 final class Support {
     static final Duration PATIENCE = Duration.ofSeconds(60);
     static final Option NO_WAIT = Option.waitAtMost(Duration.ZERO);
+    static final Option KEEP = Option.keep(Duration.ofHours(1));
 
     private Support() {}
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 package holdfast;
 
+import static holdfast.Support.KEEP;
 import static holdfast.Support.NO_WAIT;
 import static holdfast.Support.PATIENCE;
 import static holdfast.Support.assertCode;
@@ -184,8 +185,9 @@ class ThreadLockTest {
         assertTrue(
                 assertCode("HF_BUSY", () -> store.lock(name, wait)).getMessage().contains("wait for itself"));
         lock.unlock();
-        assertCode("HF_WOULD_DEADLOCK", () -> store.once(name, outer -> store.once(name, inner -> "inner")));
-        assertEquals("false", store.once(name, grant -> "" + lock.tryLock(1, HOURS)));
+        assertCode(
+                "HF_WOULD_DEADLOCK", () -> store.once(name, outer -> store.once(name, inner -> "inner", KEEP), KEEP));
+        assertEquals("false", store.once(name, grant -> "" + lock.tryLock(1, HOURS), KEEP));
         store.lock(name, NO_WAIT).close();
     }
 

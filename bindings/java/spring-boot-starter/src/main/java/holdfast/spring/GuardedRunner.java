@@ -9,6 +9,7 @@ import holdfast.SpringTransactions;
 import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.BooleanSupplier;
 import org.springframework.core.NestedExceptionUtils;
 import org.springframework.transaction.interceptor.TransactionAttribute;
 
@@ -23,6 +24,7 @@ final class GuardedRunner implements Runner {
     private final TransactionAttribute attribute;
     private final boolean isPeriodic;
     private final boolean hasGuards;
+    private final BooleanSupplier hasStore;
 
     /** What a method has returned, or the exception after which Spring's rules let its transaction commit. */
     private record Outcome(Object result, Exception exception) {}
@@ -31,14 +33,15 @@ final class GuardedRunner implements Runner {
             SpringTransactions transactions,
             Settings settings,
             ResultForm<?> form,
-            Object manager,
-            TransactionAttribute attribute,
-            boolean hasGuards) {
+            TransactionAdvice advice,
+            boolean hasGuards,
+            BooleanSupplier hasStore) {
+        manager = advice.manager();
+        attribute = advice.attribute();
         this.transactions = transactions.with(attribute);
         this.settings = settings;
         this.form = form;
-        this.manager = manager;
-        this.attribute = attribute;
+        this.hasStore = hasStore;
         this.hasGuards = hasGuards;
         isPeriodic = settings.isPeriodic();
     }
@@ -51,20 +54,29 @@ final class GuardedRunner implements Runner {
     @Override
     public Object run(Call call) throws Exception {
         if (call.key != null) return runOnce(call, form);
-        Outcome outcome = transactions.run(storeNames(call), tx -> outcomeOf(call, tx), optionsOf(call));
+        Option[] options = call.withWait(optionsOf(call));
+        Outcome outcome = transactions.run(storeNames(call), tx -> outcomeOf(call, tx), options);
         if (outcome.exception != null) throw outcome.exception;
         return outcome.result;
     }
 
-    /** Without another lock, the key is locked. Otherwise its duplicates would each wait on a connection. */
+    /**
+     * Without another lock, the key is locked: in the store if there is one, or else in the database. Otherwise its
+     * duplicates would each wait on a connection.
+     */
     private <T> Object runOnce(Call call, ResultForm<T> form) throws Exception {
-        List<String> names = call.names.isEmpty() && !isPeriodic ? List.of(call.key) : storeNames(call);
+        List<String> names = storeNames(call);
+        List<Option> options = optionsOf(call);
+        if (call.names.isEmpty() && !isPeriodic) {
+            if (hasStore.getAsBoolean()) names = List.of(call.key);
+            else options.add(SpringLockIn.first(List.of(call.key)));
+        }
         T result = transactions.once(
                 names,
                 call.key,
                 form.codec(),
                 tx -> form.wrap().apply(call.runMethod(contextOf(call, tx))),
-                optionsOf(call));
+                call.withWait(options));
         return form.unwrap().apply(result);
     }
 
@@ -93,12 +105,12 @@ final class GuardedRunner implements Runner {
         return settings.hasTransactionLock() ? List.of() : call.names;
     }
 
-    private Option[] optionsOf(Call call) {
+    private List<Option> optionsOf(Call call) {
         List<Option> options = new ArrayList<>(settings.lockOptions);
         options.addAll(call.onceOptions);
         options.add(Option.retries(settings.retries));
         if (settings.hasTransactionLock()) options.add(SpringLockIn.first(call.names));
         if (!hasGuards) options.add(SpringLocks.unguarded());
-        return call.withWait(options);
+        return options;
     }
 }

@@ -85,11 +85,12 @@ public class HoldfastAutoConfiguration {
     @Bean(RUNNERS)
     Runners holdfastRunners(
             Store store,
+            ObjectProvider<StoreOwner> owner,
             Databases databases,
             Environment environment,
             TransactionWatch watch,
             ObjectProvider<ResultJson> json) {
-        return new Runners(store, databases, Switches.of(environment), watch.outer, json);
+        return new Runners(store, owner.getIfAvailable(), databases, Switches.of(environment), watch.outer, json);
     }
 
     @Bean

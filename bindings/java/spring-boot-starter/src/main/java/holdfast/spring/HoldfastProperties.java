@@ -12,8 +12,8 @@ import org.springframework.boot.convert.DurationUnit;
 public class HoldfastProperties {
     /**
      * URL of the store that keeps the locks, such as redis://cache:6379, or memory: in a test. The value
-     * spring.data.redis stands for the application's own Redis. The default is the variable HOLDFAST_STORE, then the
-     * URL in /etc/holdfast/store, and then a file that excludes no other machine.
+     * spring.data.redis stands for the application's own Redis. The default is the variable HOLDFAST_STORE, and then
+     * the URL in /etc/holdfast/store. An application that needs a store and names none does not start.
      */
     private String url;
 
@@ -64,7 +64,7 @@ public class HoldfastProperties {
     /** Creates the defaults. */
     public HoldfastProperties() {}
 
-    /** {@return the URL of the store, or null for the default store} */
+    /** {@return the URL of the store, or null for the machine's store} */
     public String getUrl() {
         return url;
     }

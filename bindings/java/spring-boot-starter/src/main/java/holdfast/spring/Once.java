@@ -18,8 +18,9 @@ import java.lang.annotation.Target;
  * </pre>
  *
  * <p><b>With {@code @Transactional},</b> a mark commits in the same transaction as the work. Every exception rolls both
- * back, even a checked one. <b>Without {@code @Transactional},</b> the store keeps the mark, the result may have up to
- * 64 KiB, and the method runs again if its process dies between the work and the mark.
+ * back, even a checked one. <b>Without {@code @Transactional},</b> the store keeps the mark, and the method needs
+ * {@link #keep} or a period. Its result may have up to 64 KiB, and it runs again if its process dies between the work
+ * and the mark.
  *
  * <p><b>With {@code @Scheduled},</b> a machine that finds the job running elsewhere stands by on a thread of its own,
  * so its scheduler stays free. It takes the job over if the other machine fails or dies. A call from your own code
@@ -31,9 +32,9 @@ import java.lang.annotation.Target;
  * and {@link #json} accepts any difference.
  *
  * <p>The method may also have {@link TransactionLock} or {@link Locked}, whose rules for keys, durations and calls from
- * the same bean apply here too. With {@code @TransactionLock}, work that is not periodic needs no store, and can join
- * an open transaction. Any other call inside one fails with {@code HF_ETRANSACTION}, unless it has
- * {@code REQUIRES_NEW}.
+ * the same bean apply here too. Transactional work needs a store only for {@code @Locked}, a period or
+ * {@link #maxHold}. With {@code @TransactionLock}, work that is not periodic can join an open transaction. Any other
+ * call inside one fails with {@code HF_ETRANSACTION}, unless it has {@code REQUIRES_NEW}.
  *
  * <p>A mark in the store does not commit with the transactions inside the method, so a pause that loses the key's lock
  * can repeat them. Nothing is marked if one of those transactions has called {@code setRollbackOnly()}. If another has
@@ -82,8 +83,8 @@ public @interface Once {
      * How long the work stays done. It must cover the latest repeat that you expect. With {@code @Transactional}, it
      * may be {@code "forever"}. Without a transaction, the most is 366 days.
      *
-     * @return a duration. The default is for ever with {@code @Transactional}, and otherwise a day. With
-     *     {@link #every}, it is the period and its retention, which for a daily job is another 48 hours
+     * @return a duration. The default is for ever with {@code @Transactional}. With {@link #every}, it is the period
+     *     and its retention, which for a daily job is another 48 hours. Any other method must give it
      */
     String keep() default "";
 

@@ -6,6 +6,7 @@ import holdfast.Store;
 import java.lang.reflect.Method;
 import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.Type;
+import java.util.function.BooleanSupplier;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.springframework.beans.factory.ObjectProvider;
@@ -21,6 +22,9 @@ final class Runners {
     private static final Log LOG = LogFactory.getLog(Runners.class);
 
     private final Store store;
+    /** Null if the application has declared its own store. */
+    private final StoreOwner owner;
+
     private final SpringLocks locks;
     private final Databases databases;
     private final boolean hasGuards;
@@ -29,11 +33,13 @@ final class Runners {
 
     Runners(
             Store store,
+            StoreOwner owner,
             Databases databases,
             Switches switches,
             OuterTransactions outer,
             ObjectProvider<ResultJson> json) {
         this.store = store;
+        this.owner = owner;
         locks = SpringLocks.install(store);
         hasGuards = switches.hasGuards();
         if (!hasGuards) locks.turnGuardsOff();
@@ -45,6 +51,7 @@ final class Runners {
     /** The advice is null for a method without a transaction. Throws IllegalArgumentException if no runner fits. */
     Runner of(Settings settings, Class<?> targetClass, TransactionAdvice advice) {
         if (advice != null && !hasGuards) WithoutGuards.requirePossible(settings);
+        if (owner != null && (advice == null || settings.needsStore())) owner.require(Methods.nameOf(settings.method));
         Type type = settings.isOnce() ? resolve(settings.method.getGenericReturnType(), targetClass) : null;
         ResultForm<?> form = type == null ? null : ResultForm.of(type, settings.returnsCopy(), json);
         String problem = type == null ? null : findUnreadable(settings.method, ResolvableType.forType(type));
@@ -86,8 +93,8 @@ final class Runners {
             LOG.info(Methods.nameOf(settings.method) + " runs without a guard, since H2 and the store are in memory");
             return new InMemoryRunner(store, locks, settings, form, manager, advice.attribute());
         }
-        return new GuardedRunner(
-                databases.transactionsOf(manager), settings, form, manager, advice.attribute(), hasGuards);
+        BooleanSupplier hasStore = () -> owner == null || owner.isRequired();
+        return new GuardedRunner(databases.transactionsOf(manager), settings, form, advice, hasGuards, hasStore);
     }
 
     /** Returns why no result can be stored, or null. A type argument may have no value, so it only warns. */

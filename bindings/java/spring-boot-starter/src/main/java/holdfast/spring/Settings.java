@@ -85,6 +85,13 @@ final class Settings {
         return once != null;
     }
 
+    /** Tells whether a transactional method has a lock or a limit that only a store can give. */
+    boolean needsStore() {
+        return locked != null
+                || isPeriodic()
+                || (once != null && !once.maxHold().isEmpty());
+    }
+
     boolean keepsForever() {
         return keepsForever;
     }
@@ -204,6 +211,10 @@ final class Settings {
         require(
                 !isJob() || !once.keep().isEmpty(),
                 "after one success it would be skipped, whatever its schedule; give its period as every");
+        require(
+                isTransactional || !resolve(once.keep()).isEmpty(),
+                "the store forgets its mark, so say when: give keep, longer than the latest repeat that you expect, "
+                        + "or every for a periodic job; with @Transactional, the database keeps the mark for ever");
     }
 
     private void readRefresh() {
@@ -215,7 +226,8 @@ final class Settings {
     }
 
     private void readKeep(boolean isTransactional) {
-        keepsForever = resolve(once.keep()).equals("forever");
+        String keep = resolve(once.keep());
+        keepsForever = keep.equals("forever") || (keep.isEmpty() && isTransactional && !isPeriodic());
         if (keepsForever) {
             require(isTransactional, "only a database keeps a mark for ever; add @Transactional, or give up to 366d");
             onceOptions.add(Option.keepForever());

@@ -1,65 +1,54 @@
 // SPDX-License-Identifier: MIT
 package holdfast.spring;
 
-import holdfast.Store;
 import java.lang.annotation.Annotation;
-import java.lang.reflect.Method;
+import java.util.ArrayList;
 import java.util.List;
-import java.util.Set;
+import java.util.Map;
 import java.util.stream.Stream;
 import org.springframework.beans.factory.ListableBeanFactory;
-import org.springframework.core.annotation.AnnotatedElementUtils;
-import org.springframework.scheduling.annotation.Scheduled;
+import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
 
-/** Tells from the classes of an application's beans, before they are created, whether it can do without a store. */
+/** Finds a bean that needs a store, from the beans' classes and before they are created. */
 final class StoreDemand {
-    private static final Set<String> USERS = Set.of(
-            Store.class.getName(),
-            "net.javacrumbs.shedlock.core.LockProvider",
-            "net.javacrumbs.shedlock.spring.annotation.SchedulerLock",
-            "org.springframework.integration.support.locks.LockRegistry");
-
-    private boolean needsStore;
+    /** The types that lead to the store, unless the application has replaced the starter's bean of that name. */
+    private static final Map<String, String> USERS = Map.of(
+            "holdfast.Store", "holdfastStore",
+            "net.javacrumbs.shedlock.core.LockProvider", "holdfastLockProvider",
+            "net.javacrumbs.shedlock.spring.annotation.SchedulerLock", "holdfastLockProvider",
+            "org.springframework.integration.support.locks.LockRegistry", "holdfastLockRegistry");
 
     private StoreDemand() {}
 
-    /** A use of the store that the classes do not show still works, because it opens the store then. */
-    static boolean isAbsent(ListableBeanFactory beans) {
-        StoreDemand demand = new StoreDemand();
+    /** Returns null if there is none. {@link Runners} has the last word on each annotated method. */
+    static Class<?> findUser(ListableBeanFactory beans) {
         for (String name : beans.getBeanDefinitionNames()) {
             try {
                 Class<?> type = beans.getType(name, false);
-                if (type != null && !isOfFramework(type)) demand.inspect(type);
+                if (type != null && !isOfFramework(type) && needsStore(type, beans))
+                    return ClassUtils.getUserClass(type);
             } catch (RuntimeException | LinkageError e) {
                 // Spring reports a class that it cannot read, if that bean is ever created.
             }
         }
-        return !demand.needsStore;
+        return null;
     }
 
     private static boolean isOfFramework(Class<?> type) {
         return Stream.of("org.springframework.", "holdfast.", "java.").anyMatch(type.getName()::startsWith);
     }
 
-    private void inspect(Class<?> type) {
-        for (Method method : Methods.annotatedIn(type)) {
-            if (!Methods.hasTransactionLock(method) || isJob(method)) needsStore = true;
-        }
-        ReflectionUtils.doWithFields(type, field -> noteDependency(field.getType()));
+    private static boolean needsStore(Class<?> type, ListableBeanFactory beans) {
+        List<Class<?>> used = new ArrayList<>();
+        ReflectionUtils.doWithFields(type, field -> used.add(field.getType()));
         ReflectionUtils.doWithMethods(type, method -> {
-            List.of(method.getParameterTypes()).forEach(this::noteDependency);
-            for (Annotation each : method.getAnnotations()) noteDependency(each.annotationType());
+            used.addAll(List.of(method.getParameterTypes()));
+            for (Annotation each : method.getAnnotations()) used.add(each.annotationType());
         });
-    }
-
-    private void noteDependency(Class<?> type) {
-        if (USERS.contains(type.getName())) needsStore = true;
-    }
-
-    private static boolean isJob(Method method) {
-        Once once = AnnotatedElementUtils.findMergedAnnotation(method, Once.class);
-        if (once == null) return false;
-        return !once.every().isEmpty() || (once.keep().isEmpty() && Methods.has(method, Scheduled.class.getName()));
+        return Methods.annotatedIn(type).stream().anyMatch(each -> Methods.has(each, Locked.class.getName()))
+                || used.stream()
+                        .map(each -> USERS.get(each.getName()))
+                        .anyMatch(bean -> bean != null && beans.containsBeanDefinition(bean));
     }
 }

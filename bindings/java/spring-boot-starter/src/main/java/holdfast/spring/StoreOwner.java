@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 package holdfast.spring;
 
+import holdfast.HoldfastException;
 import holdfast.Option;
 import holdfast.SpringLocks;
 import holdfast.Store;
@@ -20,40 +21,51 @@ import org.springframework.util.StringUtils;
 /** Opens the store of the properties, and closes it after everything that may run work under its locks. */
 final class StoreOwner implements BeanNameAware, DisposableBean {
     private static final Log LOG = LogFactory.getLog(StoreOwner.class);
+    private static final String NEEDS_URL = " needs a store; set holdfast.url to a server that all instances share, "
+            + "such as redis://cache:6379, to spring.data.redis for the application's own Redis, or to sqlite: for a "
+            + "single machine";
 
     final Store store;
     private final ConfigurableListableBeanFactory beans;
     private final Duration shutdownTimeout;
-    private final boolean isOptional;
+    private final boolean isLazy;
     private final TlsFiles tlsFiles = new TlsFiles();
+    private volatile boolean isRequired;
 
     StoreOwner(HoldfastProperties properties, ConfigurableListableBeanFactory beans, Environment environment) {
         this.beans = beans;
         shutdownTimeout = properties.getShutdownTimeout();
-        boolean hasUrl = StringUtils.hasText(properties.getUrl());
-        isOptional = !hasUrl && StoreDemand.isAbsent(beans);
-        Option[] options = optionsOf(properties);
-        store = hasUrl ? open(properties.getUrl(), environment, options) : Store.open(options);
-        if (!hasUrl) SpringLocks.afterConnecting(store, this::warnUnlessShared);
+        isLazy = properties.isLazy();
+        isRequired = StringUtils.hasText(properties.getUrl());
+        List<Option> options = new ArrayList<>(List.of(Option.watchdog(properties.getWatchdog())));
+        if (isLazy || !isRequired) options.add(Option.lazy());
+        if (properties.isRequireShared()) options.add(Option.requireShared());
+        Option[] all = options.toArray(Option[]::new);
+        store = isRequired ? open(properties.getUrl(), environment, all) : Store.open(all);
+        Class<?> user = isRequired ? null : StoreDemand.findUser(beans);
+        if (user != null) require(user.getName());
     }
 
-    private Option[] optionsOf(HoldfastProperties properties) {
-        List<Option> options = new ArrayList<>(List.of(Option.watchdog(properties.getWatchdog())));
-        if (properties.isLazy() || isOptional) options.add(Option.lazy());
-        if (properties.isRequireShared()) options.add(Option.requireShared());
-        return options.toArray(Option[]::new);
+    /** Opens the machine's store unless the application has one. Only the agent knows whether a file names it. */
+    void require(String user) {
+        if (isRequired) return;
+        try {
+            if (!isLazy || !StringUtils.hasText(System.getenv("HOLDFAST_STORE"))) store.url();
+        } catch (HoldfastException e) {
+            if (e.code().equals(HoldfastException.HF_EINVALID)) throw new IllegalStateException(user + NEEDS_URL, e);
+            if (!isLazy) throw e;
+        }
+        isRequired = true;
+    }
+
+    /** Tells whether the application has named a store, or has a bean that needs one. */
+    boolean isRequired() {
+        return isRequired;
     }
 
     /** Tells whether the application has done without the store so far, so that no agent runs. */
     boolean isUnused() {
-        return isOptional && !SpringLocks.wasUsed(store);
-    }
-
-    private void warnUnlessShared() {
-        if (store.isShared()) return;
-        LOG.warn("holdfast.url is not set, so the locks are kept in " + store.url() + " and exclude no other "
-                + "machine; set it to a server that all instances share, such as redis://cache:6379, or set "
-                + "holdfast.url=" + ApplicationRedis.PROPERTIES + " for the application's own Redis");
+        return !isRequired && !SpringLocks.wasUsed(store);
     }
 
     private Store open(String url, Environment environment, Option[] options) {

@@ -6,9 +6,9 @@
  * beans.
  *
  * <p>If {@code holdfast.url} is not set, and no bean needs a store, the starter opens none and starts no agent, and the
- * health indicator is up. A bean that injects {@code Store} or an adapter, or has {@code @Locked},
- * {@code @SchedulerLock}, a periodic job, or {@code @Once} without {@code @TransactionLock}, makes the starter open the
- * default store at start-up. Any other user opens it with its first call.
+ * health indicator is up. A bean needs a store if it injects {@code Store} or an adapter, or has {@code @Locked},
+ * {@code @SchedulerLock}, a periodic job, or {@code @Once} without a transaction. The application then does not start
+ * unless that property, {@code HOLDFAST_STORE} or {@code /etc/holdfast/store} names one.
  *
  * <p>With {@code holdfast.url=spring.data.redis}, the starter takes the server, the Sentinels or the cluster from
  * Spring Boot's connection details, which {@code @ServiceConnection} also sets. Without Spring Data Redis, it reads the
