@@ -198,12 +198,13 @@ int hf_forget(hf_lock *lock, int64_t wait_ms, hf_error *err)
     return hf_forget_stoppable(lock, wait_ms, NULL, err);
 }
 
-/* Returns whether there was a mark. A writer that has died blocks a record for its lease. */
+/* Returns whether there was a mark. The claim of a run in progress, or of a dead writer, would block the record. */
 static bool forget_record(hf__series *s, const char *name)
 {
     hf_lock *record = NULL;
 
-    if (hf__series_mark(s, name).name_len == 0)
+    if (hf__series_mark(s, name).name_len == 0 ||
+        !hf__series_run(s, &(hf_request){.verb = HF_VERB_BREAK, .name = name}))
         return false;
     s->status = hf_once(&record, s->client, name, HF_ONCE_OPTIONS(.keep_ms = HF_LEASE_MIN_MS), NULL, &s->err);
     if (s->status == HF_OK)
