@@ -101,7 +101,7 @@ if(ZOOKEEPER_LIB)
   api_tests_of_all_groups(zookeeper COMMAND test_api zookeeper:)
 endif()
 if(HF_TEST_ETCD)
-  api_tests_of_all_groups(etcd COMMAND with_store etcd ${api} @URL@?session=120)
+  api_tests_of_all_groups(etcd COMMAND with_store etcd ${api} @URL@?session=120s)
 endif()
 
 # <holdfast.hpp> adds nothing that depends on the store.

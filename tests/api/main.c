@@ -50,7 +50,7 @@ static const char *zookeeper_begin(void)
     snprintf(dir, sizeof(dir), "%s/server-%d", here, (int)getpid());
     if (!zk_server_start(&server, dir, 0))
         return NULL;
-    snprintf(url, sizeof(url), "zookeeper://127.0.0.1:%d/api?session=120000", server.port);
+    snprintf(url, sizeof(url), "zookeeper://127.0.0.1:%d/api?session=120s", server.port);
     return url;
 }
 

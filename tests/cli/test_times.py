@@ -45,13 +45,18 @@ def test_a_timeout_names_the_time_that_applied(sandbox):
         for words, named in [
             (("run", "--store", url, "n", "true"), b"is 2s; server-timeout= in the URL changes it"),
             (("run", "--store", url + "?server-timeout=300ms", "n", "true"), b"is 300ms; server-timeout="),
-            (("once", "--store", url + "?server_timeout=9", "--server-timeout", ".2", "n", "true"), b"is 200ms)"),
-            (("metrics", "--store", url + "?serverTimeout=0.4"), b"is 400ms;"),
+            (("once", "--store", url + "?server_timeout=9s", "--server-timeout", ".2", "n", "true"), b"is 200ms)"),
+            (("metrics", "--store", url + "?serverTimeout=0.4s"), b"is 400ms;"),
         ]:
             done = sandbox.run(*words)
             assert done.code == 69 and b"the server timeout " + named in done.err, done.err
 
 
 def test_a_server_timeout_out_of_range_is_refused(sandbox):
-    for words in ("--server-timeout", "1ms"), ("--server-timeout", "1h"), ("--store", "memory:?server-timeout=2000"):
+    for words in ("--server-timeout", "1ms"), ("--server-timeout", "1h"), ("--store", "memory:?server-timeout=2000s"):
         assert sandbox.code("run", *words, "n", "true") == 64
+
+
+def test_a_time_in_a_url_needs_its_unit(sandbox):
+    done = sandbox.run("run", "--store", "memory:?server-timeout=5", "n", "true")
+    assert done.code == 64 and b"with its unit" in done.err, done.err

@@ -7,7 +7,8 @@
 #include <stdint.h>
 
 /* Parses "250ms", "1.5h", "1h30m", "90 min" or "PT10M", rounded up to a millisecond. A number alone counts in
- * `bare_ms`. Returns false, and leaves *ms alone, if the text is malformed, negative or too large. */
+ * `bare_ms`, and is malformed if that is 0. Returns false, and leaves *ms alone, if the text is malformed, negative or
+ * too large. */
 bool hf__duration_parse(const char *text, int64_t bare_ms, int64_t *ms);
 
 /* The same, but it returns false rather than round. */

@@ -132,9 +132,8 @@ static int refuse_value(const parser *p, const hf__url_option *row, const char *
     if (row->kind == HF__OPTION_NUMBER)
         snprintf(rule, sizeof rule, "must be a number from %" PRId64 " to %" PRId64, row->min, row->max);
     else if (row->kind == HF__OPTION_TIME)
-        snprintf(rule, sizeof rule, "is a time from %s to %s, like 5000ms or 5s; a number alone counts in %s",
-                 format_time(least, row->min), format_time(most, row->max),
-                 row->bare_ms == 1 ? "milliseconds" : "seconds");
+        snprintf(rule, sizeof rule, "is a time from %s to %s, with its unit, like 5000ms or 5s",
+                 format_time(least, row->min), format_time(most, row->max));
     else
         list_words(rule + strlen(rule), sizeof rule - strlen(rule), row->words);
     return hf__fail(p->err, HF_EINVALID, "the option \"%.60s\" of the %s URL %s; it is \"%.20s\"", key, p->url->scheme,
@@ -147,7 +146,7 @@ static bool is_offered(const hf__url_option *row, const hf__url_option *own)
     for (; own->names != NULL; own++)
         if (own->kind == HF__OPTION_REFUSED && strcmp(own->names, row->names) == 0)
             return false;
-    return row->kind < HF__OPTION_MEANS && row->when == NULL;
+    return row->kind < HF__OPTION_MEANS && row->when == NULL && row->bare_ms == 0;
 }
 
 static int refuse_name(const parser *p, const hf__option_group *groups, const hf_url_param *given)
@@ -182,7 +181,7 @@ static bool parse_number(const hf__url_option *row, const char *value, int64_t *
         return (*number = value_position(value, row->words)) > 0;
     if (row->kind == HF__OPTION_NUMBER)
         *number = digits > 0 && value[digits] == '\0' ? strtoll(value, NULL, 10) : -1;
-    else if (!hf__duration_parse(value, row->bare_ms, number))
+    else if (!hf__duration_parse(value, strcmp(value, "0") == 0 ? 1 : row->bare_ms, number))
         return false;
     return *number >= row->min && *number <= row->max;
 }

@@ -18,7 +18,7 @@ enum hf__option_kind {
     HF__OPTION_FLAG,    /* bool: false for the first of `words`, true for the second */
     HF__OPTION_CHOICE,  /* int: the position in `words`, from 1 */
     HF__OPTION_NUMBER,  /* int, from `min` to `max` */
-    HF__OPTION_TIME,    /* int64_t milliseconds, from `min` to `max`; a number alone counts in `bare_ms` */
+    HF__OPTION_TIME,    /* int64_t milliseconds, from `min` to `max`; it needs its unit, unless it is 0 */
     HF__OPTION_MEANS,   /* another program's option, which stands for the settings in `means` */
     HF__OPTION_IGNORED, /* another program's option, which affects neither security nor which locks are meant */
     HF__OPTION_REFUSED, /* another program's option, which cannot be honoured; `why` names our equivalent */
@@ -31,7 +31,8 @@ typedef struct hf__url_option {
     const char  *when; /* the row applies to these values only; NULL: to all */
     size_t       offset;
     const char  *words;
-    int64_t      min, max, bare_ms;
+    int64_t      min, max;
+    int64_t      bare_ms;  /* the unit of a number alone, where another program has defined one */
     hf_url_param means[2]; /* rows of the same table; a NULL value passes on the given one */
     const char  *why;
     bool         exact; /* the row applies only to the names as they are spelled here */
@@ -43,8 +44,8 @@ typedef struct hf__url_option {
 #define HF__AS_EITHER(type, field, two) HF__OPTION_FLAG, .offset = offsetof(type, field), .words = (two)
 #define HF__AS_CHOICE(type, field, list) HF__OPTION_CHOICE, .offset = offsetof(type, field), .words = (list)
 #define HF__AS_NUMBER(type, field, most) HF__OPTION_NUMBER, .offset = offsetof(type, field), .max = (most)
-#define HF__AS_TIME(type, field, least, most, bare)                                                                    \
-    HF__OPTION_TIME, .offset = offsetof(type, field), .min = (least), .max = (most), .bare_ms = (bare)
+#define HF__AS_TIME(type, field, least, most)                                                                          \
+    HF__OPTION_TIME, .offset = offsetof(type, field), .min = (least), .max = (most)
 #define HF__MEANS(...) HF__OPTION_MEANS, .means = {__VA_ARGS__}
 #define HF__IGNORED .kind = HF__OPTION_IGNORED
 #define HF__REFUSED(text) HF__OPTION_REFUSED, .why = (text)

@@ -116,7 +116,7 @@ static int check_shared(const hf_url *url, hf_error *err)
 static int take_server_timeout(hf_client *client, hf_url *url, hf_error *err)
 {
     static const hf__url_option table[] = {
-        {"server-timeout", HF__OPTION_TIME, .min = TIMEOUT_MIN_MS, .max = TIMEOUT_MAX_MS, .bare_ms = 1000}, {NULL}};
+        {"server-timeout", HF__OPTION_TIME, .min = TIMEOUT_MIN_MS, .max = TIMEOUT_MAX_MS}, {NULL}};
     int64_t                timeout_ms = client->server_timeout_ms;
     const hf__option_group groups[] = {{table, &timeout_ms, NULL}, {hf__other_options, NULL, NULL}, {NULL}};
     int                    status = hf__url_options_read(url, groups, err);

@@ -4,25 +4,11 @@
 
 #include <stdarg.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/url/ignored_options.h"
 #include "base/url/tls_config.h"
 #include "base/url/url.h"
-
-/* Numbers without a unit that were probably meant in the other unit. */
-static const struct {
-    const char *schemes, *name, *unit, *meant;
-    long long   from, to;
-} doubtful_times[] = {
-    {"zookeeper", "session", "ms", "s", 1, 999},
-    {"etcd etcds", "session", "s", "ms", 301, 900},
-    {NULL, "fair-wait", "ms", "s", 1, 999},
-    {NULL, "max-lease", "ms", "s", 1, 999},
-    {NULL, "fence-keep", "ms", "s", 1, 3599999},
-    {"mysql postgres postgresql", "connect-timeout", "s", "ms", 500, INT32_MAX},
-};
 
 __attribute__((format(printf, 4, 5))) static void add(hf__url_review *review, int severity, const char *topic,
                                                       const char *format, ...)
@@ -35,23 +21,6 @@ __attribute__((format(printf, 4, 5))) static void add(hf__url_review *review, in
     va_start(args, format);
     vsnprintf(finding->text, sizeof finding->text, format, args);
     va_end(args);
-}
-
-static bool review_time(hf__url_review *review, const char *scheme, const hf_url_param *param)
-{
-    long long number = param->value[strspn(param->value, "0123456789.")] == '\0' ? strtoll(param->value, NULL, 10) : 0;
-
-    for (size_t i = 0; i < sizeof doubtful_times / sizeof doubtful_times[0]; i++) {
-        const char *name = doubtful_times[i].name, *schemes = doubtful_times[i].schemes;
-        if (!hf__url_option_is(param->key, name) || (schemes != NULL && !hf__url_option_is(scheme, schemes)) ||
-            number < doubtful_times[i].from || number > doubtful_times[i].to)
-            continue;
-        add(review, HF_NOTABLE, "units",
-            "%s=%.20s means %.20s%s here; write %s=%.20s%s if you meant that, or else add the unit", name, param->value,
-            param->value, doubtful_times[i].unit, name, param->value, doubtful_times[i].meant);
-        return true;
-    }
-    return false;
 }
 
 /* MySQL and PostgreSQL honour connect-timeout=. */
@@ -103,7 +72,5 @@ void hf__url_review_make(hf__url_review *review, const hf_url *url)
 {
     review_path(review, url);
     review_tls(review, url);
-    for (size_t i = 0; i < url->param_count && !review_time(review, url->scheme, &url->params[i]); i++)
-        continue;
     review_ignored(review, url);
 }

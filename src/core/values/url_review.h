@@ -5,7 +5,7 @@
 
 #include <holdfast/store.h>
 
-#define HF__URL_FINDINGS_MAX 4 /* one for each topic */
+#define HF__URL_FINDINGS_MAX 3 /* one for each topic */
 
 typedef struct hf__url_review {
     hf_finding findings[HF__URL_FINDINGS_MAX];

@@ -11,6 +11,7 @@
 #include "stores/shared/database/client/pool.h"
 
 #define PORT 3306
+#define AS_CONNECT_TIMEOUT(least) HF__AS_TIME(hf__my_target, connect_timeout_ms, least, HF_LEASE_MAX_MS)
 #define LOGIN_METHODS                                                                                                  \
     "allow-native-passwords allow-cleartext-passwords enable-cleartext-plugin allow-old-passwords insecure-auth"
 
@@ -18,7 +19,11 @@ static const hf__url_option options[] = {
     {"create", HF__AS_FLAG(hf__my_target, create)},
     {"connections", HF__AS_NUMBER(hf__my_target, connections, HF__POOL_SIZE_MAX), .min = 1},
     {"news", HF__AS_FLAG(hf__my_target, notifications)},
-    {"connect-timeout", HF__AS_TIME(hf__my_target, connect_timeout_ms, 0, HF_LEASE_MAX_MS, 1000)},
+    /* A number alone is in seconds to PyMySQL and Prisma, and in milliseconds to JDBC and Node's drivers. */
+    {"connect_timeout", AS_CONNECT_TIMEOUT(0), .bare_ms = 1000, .exact = true},
+    {"connectTimeout", HF__IGNORED, .when = "no", .exact = true},
+    {"connectTimeout", AS_CONNECT_TIMEOUT(100), .bare_ms = 1, .exact = true},
+    {"connect-timeout", AS_CONNECT_TIMEOUT(0)},
     {"socket unix-socket socket-path local-socket", HF__AS_TEXT(hf__my_target, socket)},
     {"allow-public-key-retrieval", HF__IGNORED, .when = "yes"}, /* the client library always does */
     {"allow-public-key-retrieval", HF__REFUSED("cannot be turned off; with tls=yes, no key is retrieved")},

@@ -30,6 +30,8 @@ static const hf__url_option options[] = {
     {"news", HF__AS_FLAG(hf__pg_target, notifications)},
     {"schema current-schema search-path schema-search-path", HF__AS_TEXT(hf__pg_target, search_path)},
     {"database", HF__AS_TEXT(hf__pg_target, database)},
+    /* Other spellings are those of libpq and JDBC, to which a number alone is in seconds. */
+    {"connect-timeout", HF__AS_TIME(hf__pg_target, connect_timeout_ms, 0, HF_LEASE_MAX_MS), .exact = true},
     /* Of several hosts, the client uses the one that accepts writes. */
     {"target-server-type", HF__IGNORED, .when = "primary master prefer-primary any"},
     {"load-balance-hosts", HF__IGNORED},
@@ -411,6 +413,10 @@ static int read_connect_timeout(hf__pg_target *target, const PQconninfoOption *a
     char       *end;
     long long   seconds = strtoll(text, &end, 10);
 
+    if (target->connect_timeout_ms != 0 && value_of(target, "connect_timeout") != NULL)
+        return hf__url_refuse_conflict("connect-timeout", "connect_timeout", err);
+    if (target->connect_timeout_ms != 0)
+        return HF_OK;
     if (end[strspn(end, " s")] == '\0' && seconds <= INT32_MAX)
         target->connect_timeout_ms = seconds > 0 ? seconds * 1000 : 0;
     else if (!hf__duration_parse(text, 1000, &target->connect_timeout_ms) ||

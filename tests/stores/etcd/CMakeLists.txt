@@ -1,7 +1,7 @@
 # Tests that are specific to etcd. All but the unit test start their own server or cluster.
 hf_test_program(test_conformance-etcd SOURCES contract.c INTERNAL LIBS test_conformance)
 add_dependencies(tests-conformance test_conformance-etcd)
-hf_conformance_test(etcd with_store etcd $<TARGET_FILE:test_conformance-etcd> @URL@?session=120 TIMEOUT 400)
+hf_conformance_test(etcd with_store etcd $<TARGET_FILE:test_conformance-etcd> @URL@?session=120s TIMEOUT 400)
 
 hf_test(NAME unit-etcd-cursor SOURCES cursor.c INTERNAL)
 

@@ -28,8 +28,9 @@ static void bad_urls_are_explained(void **state)
 
     (void)state;
     assert_open_fails(HF_EINVALID, "sesion", "etcd://%s?sesion=5", at);
-    assert_open_fails(HF_EINVALID, "1s to 15m", "etcd://%s?session=4000", at);
+    assert_open_fails(HF_EINVALID, "1s to 15m", "etcd://%s?session=4000s", at);
     assert_open_fails(HF_EINVALID, "1s to 15m", "etcd://%s?session=0", at);
+    assert_open_fails(HF_EINVALID, "with its unit", "etcd://%s?session=30", at);
     assert_open_fails(HF_EINVALID, "1s to 15m", "etcd://%s?session=", at);
     assert_open_fails(HF_EINVALID, "etcds://", "etcd://%s?ca=ca.pem", at);
     assert_open_fails(HF_EINVALID, "needs \"cert\"", "etcds://%s?key=client.key", at);
@@ -99,7 +100,7 @@ static void one_keepalive_per_period_renews_all_locks(void **state)
     enum { LOCKS = 520, SESSION_S = 9 };
     int64_t     from_ms = now_ms();
     long        before = count_keepalives();
-    hf_client  *client = open_url(WAIT_MS, "etcd://%s/many?session=%d", server.address, SESSION_S);
+    hf_client  *client = open_url(WAIT_MS, "etcd://%s/many?session=%ds", server.address, SESSION_S);
     hf_snapshot stats = {.size = sizeof stats};
     char        name[32];
 
@@ -260,7 +261,7 @@ static void a_refused_batch_is_halved(void **state)
     char        name[32];
 
     assert_true(etcd_start(&strict, ".", &(etcd_setup){.settings = "max-txn-ops: 6\n"}));
-    hf_client *client = open_url(WAIT_MS, "etcd://%s?session=9", strict.address);
+    hf_client *client = open_url(WAIT_MS, "etcd://%s?session=9s", strict.address);
     for (int i = 0; i < 20; i++) {
         snprintf(name, sizeof name, "batch-%d", i);
         locks[i] = held_mutex(client, name);

@@ -9,7 +9,7 @@
 
 #define MEMBERS ETCD_CLUSTER_SIZE
 #define SKIPPED 77
-#define SHORT_SESSION "?session=6"
+#define SHORT_SESSION "?session=6s"
 #define OVERDUE_MS 12000 /* two short sessions */
 
 enum { LEASE_ID = 1, LEASE_TTL = 3 };
@@ -71,7 +71,7 @@ static void only_a_dead_holder_loses_its_lock_with_the_leader(void **state)
     heal();
     hf_client *client = open_all();
     hf_lock   *holder = held_mutex(client, "survives");
-    hf_lock   *dead = held_mutex(open_url(WAIT_MS, "etcd://%s?session=3", leader->address), "dies");
+    hf_lock   *dead = held_mutex(open_url(WAIT_MS, "etcd://%s?session=3s", leader->address), "dies");
     start_waiter(&waiter, open_all(), "survives", 1);
     server_kill(&leader->pid);
     assert_status(HF_OK, hf_renew(holder, 0, NULL));

@@ -283,7 +283,7 @@ static void a_session_whose_reads_are_lost_expires(void **state)
 {
     (void)state;
     proxy_clear(front);
-    hf_lock *lock = held_mutex(open_url(1000, "etcd://127.0.0.1:%d?session=3", proxy_port(front)), "unconfirmed");
+    hf_lock *lock = held_mutex(open_url(1000, "etcd://127.0.0.1:%d?session=3s", proxy_port(front)), "unconfirmed");
     proxy_add(front, &(proxy_rule){.way = PROXY_UP, .what = PROXY_CUT, .match = GUARD});
     held_mutex(open_direct(), "unconfirmed");
     assert_int_equal(hf_left(lock), 0);
@@ -293,7 +293,7 @@ static bool grant_outlasts_a_hung_host(void)
 {
     close_all(NULL);
     proxy_clear(front);
-    hf_client *client = open_url(WAIT_MS, "etcd://127.0.0.1:%d,%s?session=3", proxy_port(front), server.address);
+    hf_client *client = open_url(WAIT_MS, "etcd://127.0.0.1:%d,%s?session=3s", proxy_port(front), server.address);
     hf_lock   *lock = held_mutex(client, "hung");
     int        hang = proxy_add(front, &(proxy_rule){.way = PROXY_UP, .what = PROXY_SWALLOW});
     sleep_ms(3000);

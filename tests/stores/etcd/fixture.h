@@ -12,7 +12,7 @@
 #define HOUR_MS 3600000
 
 /* With this session and lease, a waiter that is not notified sleeps beyond WAIT_MS, and no renewal is sent. */
-#define QUIET "?session=900"
+#define QUIET "?session=900s"
 
 #define WAIT_UNTIL(condition)                                                                                          \
     do {                                                                                                               \

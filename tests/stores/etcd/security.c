@@ -122,9 +122,9 @@ static void a_session_whose_reads_are_refused_expires(void **state)
     (void)state;
     require_passwords();
     permit("readwrite", "denied/");
-    hf_lock *lock = held_mutex(open_url(WAIT_MS, "etcd://locker:secret@%s/denied?session=3", plain.address), "job");
+    hf_lock *lock = held_mutex(open_url(WAIT_MS, "etcd://locker:secret@%s/denied?session=3s", plain.address), "job");
     permit("write", "denied/");
-    held_mutex(open_url(WAIT_MS, "etcd://root:root@%s/denied?session=9", plain.address), "job");
+    held_mutex(open_url(WAIT_MS, "etcd://root:root@%s/denied?session=9s", plain.address), "job");
     assert_int_equal(hf_left(lock), 0);
 }
 

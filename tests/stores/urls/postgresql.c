@@ -53,7 +53,7 @@ static const url_row rows[] = {
     {"Holdfast", "postgresql" SECURE "?tls=yes", NULL, "ca="},
     {"Holdfast", "postgresql" SECURE "?tls=yes&sslmode=require", NULL, "ca="},
     {"Holdfast", "postgresql" SECURE "?tls=yes&ssl=true", NULL, "ca="},
-    {"Holdfast", PLAIN "?connect-timeout=5000", PLAIN, "write connect-timeout=5000ms"},
+    {"Holdfast", PLAIN "?connect-timeout=5000", NULL, "with its unit"},
     {"Heroku", JDBC "&ssl=true&sslfactory=org.postgresql.ssl.NonValidatingFactory", PLAIN},
     {"JDBC", JDBC "&sslmode=require&currentSchema=tenant&ApplicationName=app&connectTimeout=10", TENANT},
     {"JDBC", JDBC "&ssl=true&sslmode=require", PLAIN, UNVERIFIED},

@@ -44,7 +44,7 @@ static const url_row rows[] = {
     {".env", "\"" PLAIN "/5\"\r", PLAIN "/5"},
     {"Holdfast", "redis://<host>?password_file=<password-file>&news=no&fair-wait=PT10S", PLAIN},
     {"Holdfast", "REDIS://" LOGIN "<tls>?tls=on&tls_ca=<ca>&ca=<ca>&fence-keep=1w", PLAIN},
-    {"Holdfast", PLAIN "?fence-keep=86400", PLAIN, "write fence-keep=86400s"},
+    {"Holdfast", PLAIN "?fair-wait=600", NULL, "with its unit"},
     {"Holdfast", PLAIN "?news=off&news=on", NULL, "different values"},
     {"Holdfast", PLAIN "?prefix=a:&prefix=b:", NULL, "different values"},
     {"Holdfast", PLAIN "?password=other", NULL, "remove one"},

@@ -42,5 +42,5 @@ endif()
 if(TARGET settlement)
   hf_test_command(NAME zookeeper-settlement TIMEOUT 360 LONG
                   COMMAND with_store zookeeper ${CMAKE_CURRENT_SOURCE_DIR}/settle $<TARGET_FILE:settlement>
-                          @URL@?session=4000)
+                          @URL@?session=4s)
 endif()

@@ -44,7 +44,7 @@ static void no_descriptor_reaches_a_child(void **state)
 {
     (void)state;
     int        before = inherited();
-    hf_client *client = open_via_proxy("session=20000");
+    hf_client *client = open_via_proxy("session=20s");
     hf_lock   *lock = must_mutex(client, "descriptors", NULL);
 
     for (int i = 0; i < 5; i++) {
@@ -71,7 +71,7 @@ static void nothing_is_written_to_stderr(void **state)
 
     snprintf(url, sizeof url, "zookeeper://127.0.0.1:%d/", closed_port("127.0.0.1", 0));
     dup2(file, 2);
-    client = open_via_proxy("session=20000");
+    client = open_via_proxy("session=20s");
     lock = must_mutex(client, "quiet", NULL);
     must_acquire(lock, 20000);
     setenv("HOLDFAST_TRACE", "1", 1); /* only an open may read it: another thread's getenv() would race with this */
@@ -134,6 +134,7 @@ static void urls_are_validated(void **state)
 
     assert_status(HF_EINVALID, open_status("zookeeper:", "host"));
     assert_status(HF_EINVALID, open_status("zookeeper://h/?session=0", "session"));
+    assert_status(HF_EINVALID, open_status("zookeeper://h/?session=120", "with its unit"));
     assert_status(HF_EINVALID, open_status("zookeeper://h/?layout=chubby", "layout"));
     assert_status(HF_EINVALID, open_status("zookeeper://h/?colour=red", "colour"));
     assert_status(HF_EINVALID, open_status("zookeeper://user@h/", "both"));
@@ -349,7 +350,7 @@ static void *release_loop(void *arg)
 static void one_thread_releases_while_others_acquire(void **state)
 {
     (void)state;
-    hf_client *client = open_directly("session=60000");
+    hf_client *client = open_directly("session=60s");
     shared     s = {.lock = must_semaphore(client, "shared-handle", 1, NULL)};
     pthread_t  acquirers[3], releaser;
 
@@ -378,7 +379,7 @@ static void on_lost(hf_lock *lock, void *arg)
 static void a_polite_break_ends_only_revocable_grants(void **state)
 {
     (void)state;
-    hf_client *client = open_at(server.port, "revoke=heed&session=120000", 120000, 0); /* renews after 30 s */
+    hf_client *client = open_at(server.port, "revoke=heed&session=120s", 120000, 0); /* renews after 30 s */
     hf_client *ignoring = open_directly(""), *breaker = open_directly("break=polite");
     int        lost = 0, other_lost = 0;
     hf_lock   *lock = must_mutex(client, "polite", HF_OPTIONS(.lost = on_lost, .lost_arg = &lost));
@@ -590,8 +591,8 @@ static double requests_per_hand_over(int waiters)
 {
     static waiter_group all;
     static waiter       group[WAITERS_MAX];
-    hf_client          *client = open_at(server.port, "session=60000", LONG_LEASE_MS, 0);
-    hf_client          *holder = open_at(server.port, "session=60000", LONG_LEASE_MS, 0);
+    hf_client          *client = open_at(server.port, "session=60s", LONG_LEASE_MS, 0);
+    hf_client          *holder = open_at(server.port, "session=60s", LONG_LEASE_MS, 0);
     hf_lock            *held = must_mutex(holder, "hand-over", NULL);
     long long           before, after;
 

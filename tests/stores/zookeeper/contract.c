@@ -24,7 +24,7 @@ int main(int argc, char **argv)
     snprintf(dir, sizeof dir, "%s/server", here);
     if (!zk_server_start(&server, dir, 0))
         return 2;
-    snprintf(url, sizeof url, "zookeeper://127.0.0.1:%d/conformance?session=120000&%s", server.port,
+    snprintf(url, sizeof url, "zookeeper://127.0.0.1:%d/conformance?session=120s&%s", server.port,
              argc > 1 ? argv[1] : "layout=curator");
     spec.url = url;
     failed = suite_run(&spec);

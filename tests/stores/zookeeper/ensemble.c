@@ -179,7 +179,7 @@ static void worker_start(worker *w, int number, const char *self)
     unlink(w->log);
     for (int i = 0; i < ZK_ENSEMBLE_SIZE; i++)
         w->proxies[i] = start_proxy(servers[i].port);
-    snprintf(url, sizeof url, "zookeeper://127.0.0.1:%d,127.0.0.1:%d,127.0.0.1:%d/faults?session=%d",
+    snprintf(url, sizeof url, "zookeeper://127.0.0.1:%d,127.0.0.1:%d,127.0.0.1:%d/faults?session=%dms",
              proxy_port(w->proxies[0]), proxy_port(w->proxies[1]), proxy_port(w->proxies[2]), SESSION_MS);
     snprintf(port, sizeof port, "%d", servers[number % ZK_ENSEMBLE_SIZE].port);
     w->pid = fork();

@@ -8,7 +8,7 @@
 
 #include "fixture.h"
 
-#define SHORT "session=4000" /* a grant is valid for 3 s at most */
+#define SHORT "session=4s" /* a grant is valid for 3 s at most */
 
 static void on_lost(hf_lock *lock, void *arg)
 {
@@ -30,7 +30,7 @@ static int64_t must_report_loss(int64_t *at_us, int64_t within_ms)
 static void a_node_is_recovered_after_a_lost_reply(void **state)
 {
     (void)state;
-    hf_client *client = open_via_proxy("session=20000");
+    hf_client *client = open_via_proxy("session=20s");
     hf_lock   *lock = must_mutex(client, "recovered", NULL);
     acquirer   a = {0};
     char       first[300];
@@ -57,7 +57,7 @@ static void a_node_is_recovered_after_a_lost_reply(void **state)
 static void the_node_of_an_abandoned_attempt_is_removed(void **state)
 {
     (void)state;
-    hf_client *client = open_at(proxy_port(server_proxy), "session=60000", 0, SHORT_TIMEOUT_MS),
+    hf_client *client = open_at(proxy_port(server_proxy), "session=60s", 0, SHORT_TIMEOUT_MS),
               *other = open_directly("");
     hf_lock *lock = must_mutex(client, "orphan", NULL), *second = must_mutex(other, "orphan", NULL);
     hf_lock *permits = must_semaphore(client, "orphan-permits", 2, NULL);
@@ -87,7 +87,7 @@ static void the_node_of_an_abandoned_attempt_is_removed(void **state)
 static void a_node_of_an_earlier_session_is_not_recovered(void **state)
 {
     (void)state;
-    hf_client *client = open_via_proxy("session=20000");
+    hf_client *client = open_via_proxy("session=20s");
     hf_lock   *lock = must_mutex(client, "foreign", NULL);
     acquirer   a = {0};
     char       first[300];
@@ -114,7 +114,7 @@ static void session_expiry_ends_grants_and_requeues_waiters(void **state)
 {
     (void)state;
     int64_t    lost_us = 0;
-    hf_client *client = open_directly("session=9000"), *other = open_directly("");
+    hf_client *client = open_directly("session=9s"), *other = open_directly("");
     hf_lock   *lock = must_mutex(client, "expired", HF_OPTIONS(.lost = on_lost, .lost_arg = &lost_us));
     hf_lock   *waits = must_writer(client, "expired-rw", NULL), *holds = must_reader(other, "expired-rw", NULL);
     acquirer   a = {0};
@@ -146,7 +146,7 @@ static void a_partitioned_holder_is_notified_before_the_next_grant(void **state)
 {
     (void)state;
     int64_t    lost_us = 0, acquired_ms, cut_us;
-    hf_client *client = open_via_proxy("session=6000"), *other = open_directly("");
+    hf_client *client = open_via_proxy("session=6s"), *other = open_directly("");
     hf_lock   *lock = must_mutex(client, "partition", HF_OPTIONS(.lost = on_lost, .lost_arg = &lost_us));
     hf_lock   *second = must_mutex(other, "partition", NULL);
     acquirer   a = {0};
@@ -179,7 +179,7 @@ static void a_grant_lost_on_a_frozen_server_is_removed(void **state)
 {
     (void)state;
     int64_t    lost_us = 0;
-    hf_client *client = open_directly("session=60000");
+    hf_client *client = open_directly("session=60s");
     hf_lock   *lock = must_mutex(client, "frozen", HF_OPTIONS(.lost = on_lost, .lost_arg = &lost_us, .lease_ms = 2000));
 
     must_acquire(lock, 20000);
@@ -223,7 +223,7 @@ static void the_client_fails_over_from_a_silent_server(void **state)
     hf_error   err;
     char       url[200];
 
-    snprintf(url, sizeof url, "zookeeper://127.0.0.1:%d,127.0.0.1:%d/faults?session=60000", proxy_port(first),
+    snprintf(url, sizeof url, "zookeeper://127.0.0.1:%d,127.0.0.1:%d/faults?session=60s", proxy_port(first),
              proxy_port(second));
     if (hf_open(&client, url, HF_CLIENT_OPTIONS(.server_timeout_ms = 3000), &err) != HF_OK)
         fail_msg("%s", err.text);
@@ -267,7 +267,7 @@ static void open_passes_silent_servers(void **state)
 static void a_release_whose_reply_is_lost_reports_no_loss(void **state)
 {
     (void)state;
-    hf_client *client = open_via_proxy("session=60000");
+    hf_client *client = open_via_proxy("session=60s");
     hf_lock   *locks[] = {must_mutex(client, "cut-release", NULL), must_semaphore(client, "cut-permit", 2, NULL), NULL};
     const char *folders[] = {"cut-release", "cut-permit/leases", "cut-once"};
 
@@ -291,7 +291,7 @@ static void a_release_whose_reply_is_lost_reports_no_loss(void **state)
 static void pings_keep_an_idle_session_and_its_connection(void **state)
 {
     (void)state;
-    hf_client *client = open_via_proxy("session=3000");
+    hf_client *client = open_via_proxy("session=3s");
     int64_t    session = raw_session_of(client), connections = proxy_get_stats(server_proxy).accepted;
 
     sleep_ms(5000);
@@ -306,7 +306,7 @@ static void a_close_with_replies_in_flight_ends_the_session(void **state)
 {
     (void)state;
     for (int round = 0; round < 40; round++) {
-        hf_client  *client = open_at(server.port, "session=60000", 200, 0);
+        hf_client  *client = open_at(server.port, "session=60s", 200, 0);
         hf_lock    *lock = must_reader(client, "left", NULL);
         hf_snapshot stats = {.size = sizeof stats};
         int64_t     until_ms;
@@ -330,8 +330,8 @@ static void a_close_with_replies_in_flight_ends_the_session(void **state)
 static void holder_and_waiter_survive_a_server_restart(void **state)
 {
     (void)state;
-    hf_client *one = open_at(server.port, "session=60000", 60000, 0),
-              *two = open_at(server.port, "session=60000", 60000, 0);
+    hf_client *one = open_at(server.port, "session=60s", 60000, 0),
+              *two = open_at(server.port, "session=60s", 60000, 0);
     hf_lock *first = must_mutex(one, "restart", NULL), *second = must_mutex(two, "restart", NULL);
     acquirer a = {0};
 
@@ -468,7 +468,7 @@ static void a_close_during_a_create_leaves_no_node(void **state)
 {
     (void)state;
     for (int i = 0; i < 40; i++) {
-        hf_client *client = open_directly("session=60000");
+        hf_client *client = open_directly("session=60s");
         hf_lock   *lock = must_mutex(client, "closing", NULL);
         assert_status(HF_OK, hf_acquire_start(lock, 1000, ignore_result, NULL));
         sleep_us(i * 50);
@@ -502,7 +502,7 @@ static void a_close_during_a_partition_returns(void **state)
 static void a_downgrade_keeps_the_next_writer_out(void **state)
 {
     (void)state;
-    hf_client *client = open_at(proxy_port(server_proxy), "session=20000", 0, SHORT_TIMEOUT_MS),
+    hf_client *client = open_at(proxy_port(server_proxy), "session=20s", 0, SHORT_TIMEOUT_MS),
               *other = open_directly("");
     hf_lock *writer = must_writer(client, "downgrade", NULL), *reader = must_reader(client, "downgrade", NULL);
     hf_lock *next = must_writer(other, "downgrade", NULL);
@@ -544,7 +544,7 @@ static void a_downgrade_keeps_the_next_writer_out(void **state)
 static void a_lease_that_expires_in_flight_leaves_no_node(void **state)
 {
     (void)state;
-    hf_client *client = open_via_proxy("session=60000"), *other = open_directly("");
+    hf_client *client = open_via_proxy("session=60s"), *other = open_directly("");
     hf_lock   *lock = must_mutex(client, "overtaken", HF_OPTIONS(.lease_ms = 300));
     hf_lock   *second = must_mutex(other, "overtaken", NULL);
     acquirer   a = {0};
@@ -594,7 +594,7 @@ static void a_reentered_lock_stays_held_until_it_is_broken(void **state)
 
 /* ---- Kazoo's semaphore: permits without numbers ---- */
 
-#define KAZOO "layout=kazoo&session=20000"
+#define KAZOO "layout=kazoo&session=20s"
 
 /* A text that occurs only in the requests and replies that create a permit. The queue's path does not contain it. */
 static const char *permit_of(const char *name)

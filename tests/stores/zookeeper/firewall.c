@@ -67,12 +67,12 @@ static void a_no_wait_acquire_succeeds_on_a_new_connection(void **state)
 static void a_waiter_sees_the_release_on_a_new_connection(void **state)
 {
     (void)state;
-    hf_client *holder = open_at(server.port, "session=120000", 0, 4000), *client;
+    hf_client *holder = open_at(server.port, "session=120s", 0, 4000), *client;
     hf_lock   *held = must_mutex(holder, "waits", NULL), *lock;
     acquirer   a = {0};
 
     must_acquire(held, HF_NOWAIT);
-    client = open_at(server.port, "session=120000", 0, 4000);
+    client = open_at(server.port, "session=120s", 0, 4000);
     lock = must_mutex(client, "waits", NULL);
     acquirer_start(&a, lock, 30000, 0); /* pings alone would show it after 80 s */
     must_reach(holder, "waits", 1, 1);

@@ -18,7 +18,7 @@
 /* Each case relies on the roles that it finds, so a server that is frozen or starved must not cause an election. */
 #define NO_ELECTIONS "syncLimit=1000\n"
 #define TICK_MS 300
-#define SESSION "session=7000"
+#define SESSION "session=7s"
 #define PING_MS (7000 / 3)
 
 static zk_server servers[ZK_ENSEMBLE_SIZE];
@@ -103,7 +103,7 @@ static void a_new_session_creates_its_own_node(void **state)
 {
     (void)state;
     int        leader = find_server("Mode: leader"), follower = find_server("Mode: follower");
-    hf_client *client = open_at(servers[follower].port, "session=20000", 0, 0);
+    hf_client *client = open_at(servers[follower].port, "session=20s", 0, 0);
     hf_lock   *lock = must_mutex(client, "again", NULL);
     zhandle_t *inspector = raw_open(servers[leader].port, 20000, NULL);
     char       node[300];

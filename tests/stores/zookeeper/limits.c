@@ -42,7 +42,7 @@ static void make_node(const char *path, const char *data)
 static void a_full_session_refuses_locks_and_can_end(void **state)
 {
     (void)state;
-    hf_client *client = open_at(server.port, "session=120000", 90000, 0);
+    hf_client *client = open_at(server.port, "session=120s", 90000, 0);
     hf_lock   *locks[GRANTS_MAX];
     hf_error   err;
     char       name[400];

@@ -26,7 +26,7 @@ static int set_rights(const char *path, int rights)
 static void a_deleted_queue_node_gets_no_permit(void **state)
 {
     (void)state;
-    hf_client *client = open_via_proxy("session=20000"), *other = open_directly("");
+    hf_client *client = open_via_proxy("session=20s"), *other = open_directly("");
     hf_lock   *lock = must_semaphore(client, "removed-place", 1, NULL);
     hf_lock   *second = must_semaphore(other, "removed-place", 1, NULL);
     acquirer   a = {0};
@@ -72,7 +72,7 @@ static void a_permit_is_recovered_after_a_late_reply(void **state)
         late.delay_ms = SHORT_TIMEOUT_MS + 10 + 20 * i;
         proxies[i] = start_proxy(server.port);
         proxy_add(proxies[i], &late);
-        clients[i] = open_at(proxy_port(proxies[i]), "session=20000", 0, SHORT_TIMEOUT_MS);
+        clients[i] = open_at(proxy_port(proxies[i]), "session=20s", 0, SHORT_TIMEOUT_MS);
         snprintf(name, sizeof name, "late-%d", i);
         held[i] = must_semaphore(other, name, 1, NULL);
         locks[i] = must_semaphore(clients[i], name, 1, NULL);
@@ -167,7 +167,7 @@ static void extreme_node_data_causes_no_busy_loop(void **state)
 static void a_refused_delete_is_retried(void **state)
 {
     (void)state;
-    hf_client *client = open_directly("session=60000"), *other = open_directly("session=60000");
+    hf_client *client = open_directly("session=60s"), *other = open_directly("session=60s");
     hf_lock   *kept = must_mutex(client, "no-right", HF_OPTIONS(.min_hold_ms = 2000));
     hf_lock   *refused = must_mutex(other, "no-right", NULL);
 
@@ -228,8 +228,8 @@ static void *keep_counting(void *arg)
 static void no_permit_leaks_while_folders_are_deleted(void **state)
 {
     (void)state;
-    hf_client *clients[3] = {open_directly("session=60000"), open_directly("session=60000"),
-                             open_directly("session=60000")};
+    hf_client *clients[3] = {open_directly("session=60s"), open_directly("session=60s"),
+                             open_directly("session=60s")};
     remover    r = {.raw = raw};
     pthread_t  removing, locking[3];
     void      *error;
@@ -299,7 +299,7 @@ static void a_mutex_and_a_semaphore_never_hold_together(void **state)
 static void nodes_survive_flapping_connections(void **state)
 {
     (void)state;
-    hf_client *client = open_via_proxy("session=12000"), *other = open_via_proxy("session=12000");
+    hf_client *client = open_via_proxy("session=12s"), *other = open_via_proxy("session=12s");
     hf_lock   *holds = must_mutex(client, "flaps", NULL), *waits = must_mutex(other, "flaps", BY_HANDLE);
     acquirer   a = {0};
     char       second[300];
@@ -333,7 +333,7 @@ static void nodes_survive_flapping_connections(void **state)
 static void a_predecessor_may_leave_between_list_and_watch(void **state)
 {
     (void)state;
-    hf_client *client = open_via_proxy("session=20000"), *other = open_directly("");
+    hf_client *client = open_via_proxy("session=20s"), *other = open_directly("");
     hf_lock   *holds = must_writer(other, "between", NULL);
     hf_lock   *waits[] = {must_writer(client, "between", BY_HANDLE), must_reader(client, "between", BY_HANDLE)};
     acquirer   a = {0};
@@ -366,7 +366,7 @@ static void a_predecessor_may_leave_between_list_and_watch(void **state)
 static void a_waiter_watches_its_predecessor_by_number(void **state)
 {
     (void)state;
-    hf_client *client = open_at(server.port, "session=120000", 600000, 0); /* no periodic attempts */
+    hf_client *client = open_at(server.port, "session=120s", 600000, 0); /* no periodic attempts */
     hf_lock   *lock = must_mutex(client, "by-hand", BY_HANDLE);
     acquirer   a = {0};
     uint64_t   attempts;

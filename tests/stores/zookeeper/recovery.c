@@ -23,7 +23,7 @@ static void shell(const char *command)
 static void check_recovery_from_older_data(const char *name, bool copied)
 {
     int        lost = 0;
-    hf_client *client = open_directly("session=6000"), *other = open_directly("session=20000");
+    hf_client *client = open_directly("session=6s"), *other = open_directly("session=20s");
     hf_lock   *lock = must_mutex(client, name, HF_OPTIONS(.lost = on_lost, .lost_arg = &lost));
     hf_lock   *second = must_mutex(other, name, NULL);
     acquirer   a = {0};
@@ -98,7 +98,7 @@ static void dispatch_until(hf_client *client, const int *count, int wanted)
 static void a_client_with_many_watches_reconnects(void **state)
 {
     (void)state;
-    hf_client *holder = open_directly("session=60000"), *client = open_via_proxy("session=60000");
+    hf_client *holder = open_directly("session=60s"), *client = open_via_proxy("session=60s");
     hf_lock   *held[WAITS], *waits[WAITS], *own = must_mutex(client, "many/own", NULL);
     char       name[100];
     int        count = 0;

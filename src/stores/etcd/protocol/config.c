@@ -9,11 +9,10 @@
 
 #define DEFAULT_PORT "2379"
 #define DEFAULT_SESSION_MIN_MS 2000
-#define SESSION_MAX_MS 900000 /* low enough to refuse a number that was meant as milliseconds */
+#define SESSION_MAX_MS 900000
 
-/* A number without a unit is in seconds, like every TTL in etcd. */
 static const hf__url_option options[] = {
-    {"session", HF__AS_TIME(hf__etcd_config, session_ms, 1000, SESSION_MAX_MS, 1000)},
+    {"session", HF__AS_TIME(hf__etcd_config, session_ms, 1000, SESSION_MAX_MS)},
     {NULL},
 };
 

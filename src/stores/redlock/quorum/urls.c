@@ -15,7 +15,7 @@
 static const hf__url_option own_options[] = {
     {"durable", HF__AS_FLAG(hf__redlock_options, durable)},
     {"fence", HF__AS_EITHER(hf__redlock_options, fenced, "none majority")},
-    {"max-lease", HF__AS_TIME(hf__redlock_options, max_lease_ms, HF_LEASE_MIN_MS, HF_LEASE_MAX_MS, 1)},
+    {"max-lease", HF__AS_TIME(hf__redlock_options, max_lease_ms, HF_LEASE_MIN_MS, HF_LEASE_MAX_MS)},
     {NULL},
 };
 

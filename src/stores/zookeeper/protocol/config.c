@@ -26,7 +26,7 @@ typedef struct settings {
 } settings;
 
 static const hf__url_option setting_options[] = {
-    {"session", HF__AS_TIME(settings, session_ms, SESSION_MIN_MS, SESSION_MAX_MS, 1)},
+    {"session", HF__AS_TIME(settings, session_ms, SESSION_MIN_MS, SESSION_MAX_MS)},
     {"layout", HF__AS_EITHER(settings, kazoo, "curator kazoo")},
     {NULL},
 };

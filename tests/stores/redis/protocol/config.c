@@ -275,7 +275,7 @@ static void replica_options_are_parsed(void **state)
     refuse("redis://h?replicas=-1", "from 0 to 64");
     refuse("redis://h?replicas=65", "from 0 to 64");
     refuse("redis://h?replicas=", "from 0 to 64");
-    refuse("redis://h?replicas-timeout=100", "\"replicas\" as well");
+    refuse("redis://h?replicas-timeout=100ms", "\"replicas\" as well");
     refuse("redis://h?replicas=1&replicas-timeout=0", "is a time");
 }
 
