@@ -102,36 +102,6 @@ static void check_tls(hf__db_check *c)
         hf__report(&c->findings, HF_NOTABLE, "verification", "%s", risk);
 }
 
-static void check_schema(hf__db_check *c)
-{
-    const hf__postgres *store = (const hf__postgres *)c->db;
-    char                own[128];
-
-    hf__db_check_query(c, "SELECT current_user", own, sizeof own);
-    if (strcmp(own, store->schema) == 0 && !hf__pg_target_has_schema(&store->target))
-        hf__report(&c->findings, HF_NOTABLE, "tables",
-                   "in this role's own schema %s: roles with other schemas do not share these locks; add "
-                   "options=-csearch_path%%3D%s to the URL of every client",
-                   store->schema, store->schema);
-    else
-        hf__report(&c->findings, HF_FINE, "tables", "in the schema %s", store->schema);
-}
-
-/* The catalog also lists the schemas that this role cannot use. */
-static void check_other_schemas(hf__db_check *c)
-{
-    static const char sql[] = "SELECT string_agg(relnamespace::regnamespace::text,', ' ORDER BY oid) FROM pg_class"
-                              " WHERE relname='holdfast_lock' AND relkind IN ('r','p') HAVING count(*)>1";
-    char              schemas[100];
-
-    hf__db_check_query(c, sql, schemas, sizeof schemas);
-    if (schemas[0] != '\0')
-        hf__report(&c->findings, HF_DANGER, "schemas",
-                   "%s each hold lock tables, whose clients do not exclude each other; give all clients one "
-                   "search_path, then drop the other tables",
-                   schemas);
-}
-
 static void check_unlogged(hf__db_check *c)
 {
     static const char sql[] = "SELECT string_agg(relname,', ' ORDER BY relname) FROM pg_class WHERE relpersistence='u'"
@@ -188,8 +158,7 @@ static void check_waiting(hf__db_check *c)
 
 static void check_anonymous(hf__db_check *c)
 {
-    static const char sql[] =
-        HF__PG_ANONYMOUS_QUERY("holdfast_lock,holdfast_claim,holdfast_mark,holdfast_meta,holdfast_view");
+    static const char sql[] = HF__PG_ANONYMOUS_QUERY(HF__PG_STORE_TABLES);
     char text[256];
 
     hf__db_check_query(c, sql, text, sizeof text);
@@ -205,8 +174,7 @@ int hf__postgres_check(hf__db *db, hf__db_conn *conn, hf_request *request)
     check_engine(&c);
     check_writes(&c);
     check_tls(&c);
-    check_schema(&c);
-    check_other_schemas(&c);
+    hf__report(&c.findings, HF_FINE, "tables", "in the schema %s", ((const hf__postgres *)db)->schema);
     check_anonymous(&c);
     hf__db_check_survey(&c, hf__pg_survey);
     check_unlogged(&c);

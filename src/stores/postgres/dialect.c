@@ -239,9 +239,7 @@ const char hf__postgres_prepare[] =
 
 static const char *const statements[HF__DB_STATEMENTS] = {
     [HF__DB_CLOCK] = "SELECT " NOW,
-    [HF__DB_OPEN] = "SELECT version," NOW ",(swept_us=1)::int,getdatabaseencoding()||' '||(SELECT nspname"
-                    " FROM pg_class c JOIN pg_namespace n ON n.oid=c.relnamespace"
-                    " WHERE c.oid='holdfast_lock'::regclass) FROM holdfast_meta WHERE id=1",
+    [HF__DB_OPEN] = "SELECT version," NOW ",(swept_us=1)::int,getdatabaseencoding() FROM holdfast_meta WHERE id=1",
     [HF__DB_BEGIN] = "BEGIN READ WRITE",
     [HF__DB_COMMIT] = "COMMIT",
     [HF__DB_CREATE_ROW] = CREATE_ROW(""),
@@ -319,9 +317,7 @@ static const char *const statements[HF__DB_STATEMENTS] = {
                             "d AS (DELETE FROM holdfast_mark WHERE FALSE),"
                             "c AS (UPDATE holdfast_claim SET expires_us=0,entered_us=0 WHERE FALSE)"
                             " DELETE FROM holdfast_claim WHERE FALSE",
-    /* The table belongs in the schema of the others, which need not be the first of this role's search path. */
-    [HF__DB_CREATE_MARKS] = "BEGIN;SELECT set_config('search_path',relnamespace::regnamespace::text,true)"
-                            " FROM pg_class WHERE oid='holdfast_lock'::regclass;" MARK_TABLE ";COMMIT",
+    [HF__DB_CREATE_MARKS] = "BEGIN;" MARK_TABLE ";COMMIT",
 
     [HF__DB_BEGIN_GROUP] = "BEGIN;SELECT " NOW ",set_config('lock_timeout','200ms',true),0",
     [HF__DB_SET_CREATE_ROWS] = SET_CREATE_ROWS(KEYS, ""),

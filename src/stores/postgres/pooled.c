@@ -38,7 +38,7 @@ static char *settings(bool local, const char *search_path)
 
     if (search_path == NULL)
         return strdup(fixed);
-    return asprintf(&text, "%s,set_config('search_path','%s',%s)", fixed, search_path, local ? "true" : "false") < 0
+    return asprintf(&text, "%s,set_config('search_path',E'%s',%s)", fixed, search_path, local ? "true" : "false") < 0
                ? NULL
                : text;
 }

@@ -9,8 +9,7 @@ typedef struct hf__postgres {
     hf__db          db;
     hf__pg_target   target;
     hf__pg_listener listener;
-    char            schema[64]; /* the schema that contains the tables */
-    char           *where;      /* the URL, with the schema unless that is `public` */
+    char            schema[160]; /* that of the tables, as SQL quotes it */
 } hf__postgres;
 
 #endif

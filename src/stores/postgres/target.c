@@ -238,7 +238,7 @@ static int add_tls(hf__pg_target *target, const hf__tls_config *tls, hf_error *e
  * as soon as another client creates the tables in an earlier schema. */
 static int check_search_path(const hf__pg_target *target, hf_error *err)
 {
-    const char *path = target->search_path, *settings = value_of(target, "options");
+    const char *path = target->search_path;
     const char *allowed = target->use == HF__PG_FOR_LOCKS ? SCHEMA_LETTERS : SCHEMA_LETTERS ", \"$";
 
     if (path == NULL)
@@ -251,7 +251,7 @@ static int check_search_path(const hf__pg_target *target, hf_error *err)
         return hf__fail(err, HF_EINVALID,
                         "the schema in the store URL may have only lower-case letters, digits and '_'; write another "
                         "as options=-csearch_path%%3D%%22Name%%22");
-    if (settings != NULL && strcasestr(settings, "search_path") != NULL)
+    if (hf__pg_options_have_path(target))
         return hf__url_refuse_conflict("schema", "options", err);
     return HF_OK;
 }
@@ -554,7 +554,9 @@ void hf__pg_target_close(hf__pg_target *target)
     memset(target, 0, sizeof *target);
 }
 
-bool hf__pg_target_has_schema(const hf__pg_target *target)
+bool hf__pg_options_have_path(const hf__pg_target *target)
 {
-    return target->search_path != NULL || strstr(target->url, "options=") != NULL;
+    const char *settings = value_of(target, "options");
+
+    return settings != NULL && strcasestr(settings, "search_path") != NULL;
 }

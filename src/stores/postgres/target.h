@@ -35,7 +35,7 @@ typedef struct hf__pg_target {
     const char *raised_by;     /* TLS is required only because of this option */
     const char *unused_option; /* sslmode=disable leaves it without effect */
 
-    char     *search_path; /* schema=: safe inside an SQL literal; NULL: none */
+    char     *search_path; /* schema=, and then that of tables.h: safe inside E'...'; NULL: none */
     char     *database;    /* database=, as pgx spells dbname=; NULL: none */
     hf__login login;       /* its password counts only if it comes from a file */
 
@@ -53,7 +53,7 @@ typedef struct hf__pg_target {
 int  hf__pg_target_open(hf__pg_target *target, const hf_url *url, hf__pg_use use, int64_t timeout_ms, hf_error *err);
 void hf__pg_target_close(hf__pg_target *target);
 
-/* Whether the URL selects a schema. */
-bool hf__pg_target_has_schema(const hf__pg_target *target);
+/* Whether the URL's options= sets the search_path. */
+bool hf__pg_options_have_path(const hf__pg_target *target);
 
 #endif

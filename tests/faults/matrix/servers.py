@@ -109,6 +109,7 @@ class Servers:
         os.chown(data / "local", data.stat().st_uid, data.stat().st_gid)
         (data / "pg_hba.conf").write_text("host all matrix all scram-sha-256\nhost all app all trust\n")
         sql(f"{self.schema()}\nCREATE SCHEMA locks; SET search_path = locks;\n{self.schema()}")
+        sql("COMMENT ON TABLE locks.holdfast_lock IS 'holdfast: separate'")
         files = "".join(f"ALTER SYSTEM SET ssl_{part}_file = 'local';\n" for part in ("ca", "cert", "key"))
         sql(f"{files}ALTER SYSTEM SET ssl = on; SELECT pg_reload_conf()")
         sql("CREATE USER matrix SUPERUSER PASSWORD 'secret'")

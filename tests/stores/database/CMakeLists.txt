@@ -12,6 +12,7 @@ hf_test_program(test_database_hosts SOURCES hosts.c fixture.c LIBS ${CMAKE_DL_LI
 hf_test_program(test_database_stale_reads SOURCES stale_reads.c fixture.c LIBS test_sql_once)
 hf_test_program(test_database_freeze SOURCES freeze.c fixture.c LIBS test_sql_once)
 hf_test_program(test_database_managed SOURCES managed.c fixture.c)
+hf_test_program(test_database_schemas SOURCES schemas.c fixture.c LIBS test_sql_once)
 hf_test_program(test_database_slow SOURCES slow.c tls.c fixture.c)
 hf_test_program(test_database_clock SOURCES clock.c fixture.c)
 
@@ -57,4 +58,6 @@ if(MARIADB_FOUND)
 endif()
 if(POSTGRES_FOUND)
   hf_database_tests(postgresql postgres)
+  hf_test_command(NAME faults-postgresql-schemas COMMAND test_database_schemas postgresql GUARDS postgresql postgres
+                  TIMEOUT 180)
 endif()

@@ -35,56 +35,6 @@ static void doctor_names_an_old_snapshot(void **state)
     must_close(client);
 }
 
-/* Two roles that find different tables do not exclude each other, unless the URL selects the schema. */
-static void doctor_reports_a_schema_per_role(void **state)
-{
-    static const char pin[] = "?options=-csearch_path%3Dalice";
-    hf_client        *alice, *bob;
-    hf_lock          *held, *other;
-
-    (void)state;
-    db_do("CREATE ROLE alice LOGIN SUPERUSER; CREATE SCHEMA alice; CREATE ROLE bob LOGIN SUPERUSER");
-    must_close(db_open(db_url("alice", "postgres", pin))); /* makes the tables there */
-    must_report(db_url("alice", "postgres", ""), "tables", "options=-csearch_path%3Dalice");
-    must_report(db_url("bob", "postgres", ""), "tables", "in the schema public");
-    alice = db_open(db_url("alice", "postgres", ""));
-    bob = db_open(db_url("bob", "postgres", pin));
-    assert_non_null(strstr(hf_client_url(alice), pin));
-    held = must_mutex(alice, "both", NULL);
-    other = must_mutex(bob, "both", NULL);
-    must_acquire(held, HF_NOWAIT);
-    assert_status(HF_BUSY, hf_acquire(other, HF_NOWAIT, NULL, NULL));
-    must_release(held);
-    hf_free(held);
-    hf_free(other);
-    must_close(alice);
-    must_close(bob);
-}
-
-static bool count_danger(const hf_finding *finding, void *dangers)
-{
-    *(int *)dangers += finding->severity == HF_DANGER;
-    return true;
-}
-
-static void doctor_fails_if_two_schemas_hold_locks(void **state)
-{
-    hf_client *client;
-    int        dangers = 0;
-
-    (void)state;
-    db_do("CREATE DATABASE split");
-    client = db_open(db_url("app", "split", ""));
-    assert_status(HF_OK, hf_check(client, count_danger, &dangers, NULL));
-    assert_int_equal(dangers, 0);
-    /* Every database has this second schema. */
-    must_close(db_open(db_url("app", "split", "?options=-csearch_path%3Dinformation_schema")));
-    assert_status(HF_OK, hf_check(client, count_danger, &dangers, NULL));
-    assert_int_equal(dangers, 1);
-    assert_non_null(strstr(db_doctor(client, "schemas"), "public, information_schema"));
-    must_close(client);
-}
-
 static void doctor_notes_an_unlogged_table(void **state)
 {
     (void)state;
@@ -242,8 +192,6 @@ int db_doctor_group(void)
 {
     const struct CMUnitTest postgres[] = {
         cmocka_unit_test(doctor_names_an_old_snapshot),
-        cmocka_unit_test(doctor_reports_a_schema_per_role),
-        cmocka_unit_test(doctor_fails_if_two_schemas_hold_locks),
         cmocka_unit_test(doctor_notes_commits_that_wait_for_no_standby),
         cmocka_unit_test(doctor_notes_an_unlogged_table),
     };

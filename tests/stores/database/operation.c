@@ -74,11 +74,14 @@ static void the_printed_schema_matches_the_created_one(void **state)
 
     (void)state;
     assert_non_null(schema);
+    must_close(db_open(server.url)); /* the other cases use these tables */
     namespace_create("printed");
     namespace_create("made");
     snprintf(sql, sizeof sql, server.postgres ? "SET search_path=printed;\n%s" : "SET NAMES utf8mb4; USE printed;\n%s",
              schema);
     db_do(sql);
+    if (server.postgres)
+        db_do("COMMENT ON TABLE printed.holdfast_lock IS 'holdfast: separate'");
     must_close(db_open(namespace_url("made", "")));
     fingerprint("printed", printed, sizeof printed);
     fingerprint("made", made, sizeof made);

@@ -197,7 +197,10 @@ static int connect_and_prepare(hf__db *db, hf_error *err)
 
     if (status != HF_OK)
         return status;
-    status = read_database(db, conn, &batch, deadline_us, err);
+    if (db->find_tables != NULL)
+        status = db->find_tables(db, conn, deadline_us, err);
+    if (status == HF_OK)
+        status = read_database(db, conn, &batch, deadline_us, err);
     hf__db_checkin(db, conn, &batch);
     return status;
 }

@@ -67,6 +67,8 @@ typedef struct hf__db {
     hf__db_idle_name       idle_names[HF__HINTS]; /* by hash of the name */
     pthread_mutex_t        idle_names_mutex;      /* a leaf lock */
     int (*check)(struct hf__db *db, hf__db_conn *conn, hf_request *request); /* server-specific checks */
+    /* Runs before the tables are first read; may be NULL. */
+    int (*find_tables)(struct hf__db *db, hf__db_conn *conn, int64_t deadline_us, hf_error *err);
 
     hf__wakeup          closing; /* cancels work that close() must not wait for */
     hf__pool            pool;
