@@ -256,9 +256,8 @@ int hf__url_parse(hf_url *url, const char *text, hf_error *err)
         return hf__fail(err, HF_EINVALID,
                         "the store URL has a NUL byte (%%00) in it, which would cut off what follows");
     if (strchr(text, '#') != NULL)
-        return hf__fail(
-            err, HF_EINVALID,
-            "the store URL has a '#' in it, which would cut off what follows; write it as %%23, or remove a comment");
+        return hf__fail(err, HF_EINVALID,
+                        "the store URL has a '#' in it, which would cut off what follows; write it as %%23");
     split_text(&parts, text);
     if (has_cut_password(&parts))
         return hf__url_refuse_cut_password(err);

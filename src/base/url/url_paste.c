@@ -156,25 +156,19 @@ static char *trim(char *text)
     return text;
 }
 
-static bool is_comment(const char *text)
+static bool has_comment(const char *text)
 {
-    return strspn(text, BLANKS) > 0 && text[strspn(text, BLANKS)] == '#';
+    return strstr(text, " #") != NULL || strstr(text, "\t#") != NULL;
 }
 
-/* `docker run --env-file` and others keep the quotes, the blanks, the comment and the CR of a line in a .env file. */
+/* `docker run --env-file` and others keep the quotes, the blanks and the CR of a line in a .env file. */
 static char *unquote(char *text)
 {
-    char *end;
+    size_t len = strlen(text = trim(text));
 
-    text = trim(text);
-    if (text[0] != '"' && text[0] != '\'')
+    if (len < 2 || (text[0] != '"' && text[0] != '\'') || text[len - 1] != text[0])
         return text;
-    end = strchr(text + 1, text[0]);
-    while (end != NULL && end[1] != '\0' && !is_comment(end + 1))
-        end = strchr(end + 1, text[0]);
-    if (end == NULL)
-        return text;
-    *end = '\0';
+    text[len - 1] = '\0';
     return trim(text + 1);
 }
 
@@ -186,7 +180,7 @@ static bool is_connection_string(const char *text)
     size_t      len = strspn(text, LETTERS "-_.:[]");
     const char *port = memrchr(text, ':', len);
 
-    if (len == 0 || text[len] != ',' || strchr(text, '=') == NULL)
+    if (len == 0 || text[len] != ',' || strchr(text, '=') == NULL || has_comment(text))
         return false;
     return port == NULL || text[len - 1] == ']' || port + 1 + strspn(port + 1, "0123456789") == text + len;
 }
@@ -489,6 +483,9 @@ int hf__url_parse_pasted(hf_url *url, const char *text, bool (*is_store)(const c
     status = rewrite(&out, unquote(starts_with(copy, "\xef\xbb\xbf") ? copy + 3 : copy), is_store, err);
     if (status == HF_OK)
         status = hf__url_parse(url, out.text, err);
+    if (status == HF_EINVALID && has_comment(text))
+        hf__fail(err, status,
+                 "the store URL has a comment; move it to a line of its own, or write a '#' of the URL as %%23");
     explicit_bzero(copy, sizeof copy);
     explicit_bzero(&out, sizeof out);
     return status;
