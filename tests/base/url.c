@@ -71,7 +71,7 @@ static const hf__url_option options[] = {
     {"create", HF__AS_FLAG(fields, create)},
     {"count number", HF__AS_NUMBER(fields, count, 9)},
     {"colour", HF__AS_CHOICE(fields, colour, "red green blue")},
-    {"t", HF__AS_TIME(fields, ms, 100, 86400000, 1)},
+    {"t", HF__AS_TIME(fields, ms, 100, 86400000)},
     {"long-name", HF__AS_TEXT(fields, text)},
     {"sky", HF__MEANS({"colour", "blue"}, {"count", NULL}), .when = "3"},
     {"sky", HF__REFUSED("is too high")},
@@ -157,20 +157,14 @@ static void durations_accept_units(void **state)
     static const struct {
         const char *text;
         int64_t     ms;
-    } times[] = {{"sqlite:///x?t=5000", 5000},   {"sqlite:///x?t=5000ms", 5000}, {"sqlite:///x?t=10s", 10000},
+    } times[] = {{"sqlite:///x?t=100ms", 100},   {"sqlite:///x?t=5000ms", 5000}, {"sqlite:///x?t=10s", 10000},
                  {"sqlite:///x?t=2m", 120000},   {"sqlite:///x?t=1h", 3600000},  {"sqlite:///x?t=1d", 86400000},
                  {"sqlite:///x?mode=1s", 77},    {"sqlite:///x?t=1.5s", 1500},   {"sqlite:///x?t=1h30m", 5400000},
                  {"sqlite:///x?t=PT10M", 600000}};
-    static const char *const bad[] = {"sqlite:///x?t=",
-                                      "sqlite:///x?t=s",
-                                      "sqlite:///x?t=10x",
-                                      "sqlite:///x?t=-1s",
-                                      "sqlite:///x?t=1h30",
-                                      "sqlite:///x?t=99ms",
-                                      "sqlite:///x?t=2d",
-                                      "sqlite:///x?t=%201s",
-                                      "sqlite:///x?t=99999999999d",
-                                      "sqlite:///x?t=999999999999"};
+    static const char *const bad[] = {"sqlite:///x?t=",    "sqlite:///x?t=s",     "sqlite:///x?t=10x",
+                                      "sqlite:///x?t=-1s", "sqlite:///x?t=1h30",  "sqlite:///x?t=99ms",
+                                      "sqlite:///x?t=2d",  "sqlite:///x?t=%201s", "sqlite:///x?t=99999999999d",
+                                      "sqlite:///x?t=5000"};
     hf_url                   url;
     hf_error                 err;
 

@@ -45,7 +45,6 @@ REFUSED = {
         "jdbc:{url}?readOnly=true": "only reads",
     },
     "mysql": {
-        GO_MYSQL + "?tls=preferred": "tls=yes",
         GO_MYSQL + "?tls=custom": '"no" or "yes"',
         GO_MYSQL + "?tls=true&allowFallbackToPlaintext=true": "whether TLS is needed",
         GO_MYSQL + "?allowNativePasswords=false": "cannot be turned off",

@@ -165,6 +165,7 @@ static bool mysql_prepare_folder(const dbserver *server)
 static pid_t mysql_run(const dbserver *server)
 {
     char        data[PATH_MAX + 32], init[PATH_MAX + 32], port[32];
+    const char *no_tls = other_mysqld() != NULL ? "--tls-version=" : "--skip-ssl";
     const char *argv[] = {other_mysqld() != NULL ? other_mysqld() : mariadbd(),
                           "--no-defaults",
                           data,
@@ -181,6 +182,7 @@ static pid_t mysql_run(const dbserver *server)
                           "--loose-innodb-log-file-size=8M", /* MySQL 9 has none */
                           "--loose-mysqlx=OFF",              /* MySQL's X plugin listens on all addresses */
                           server->durable ? "--innodb-flush-log-at-trx-commit=1" : "--innodb-flush-log-at-trx-commit=2",
+                          dbserver_extra_args != NULL ? "--tls-version=TLSv1.2,TLSv1.3" : no_tls,
                           geteuid() == 0 ? "--user=root" : NULL,
                           NULL};
 

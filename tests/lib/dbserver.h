@@ -23,7 +23,8 @@ typedef struct dbserver {
     char  url[128];
 } dbserver;
 
-/* More arguments for servers that are started from now on, ending with NULL. */
+/* More arguments for servers that are started from now on, ending with NULL. Without such a list, MySQL offers no TLS,
+ * so that a proxy can read the statements. */
 extern const char *const *dbserver_extra_args;
 
 /* `kind` is "mysql" or "postgresql". Makes the folder and the database, and starts the server. False, with the reason

@@ -24,10 +24,12 @@ const hf__url_option hf__tls_options[] = {
     {"ssl", HF__MEANS({"tls", "yes"}, {"tls-verify", "none"}), .when = "{\"rejectUnauthorized\":false}"},
     /* redis-py, Celery, PyMySQL, Prisma and JDBC */
     {"ssl-cert-reqs", HF__MEANS({"tls-verify", "none"}), .when = "none cert-none"},
-    {"ssl-cert-reqs", HF__MEANS({"tls", "yes"}), .when = "required cert-required optional cert-optional"},
+    {"ssl-cert-reqs", HF__MEANS({"ssl-verify", "yes"}), .when = "required cert-required optional cert-optional"},
     {"ssl-check-hostname ssl-verify-identity", HF__AS_CHOICE(hf__tls_config, skips_name, "no"), .when = "no"},
     {"ssl-check-hostname ssl-verify-identity", HF__MEANS({"tls", "yes"}, {"tls-verify", "full"}), .when = "yes"},
-    {"ssl-verify ssl-verify-cert verify-server-certificate require-ssl", HF__MEANS({"tls", "yes"}), .when = "yes"},
+    {"ssl-verify ssl-verify-cert verify-server-certificate", HF__AS_CHOICE(hf__tls_config, checks_chain, "yes"),
+     .when = "yes"},
+    {"require-ssl", HF__MEANS({"tls", "yes"}), .when = "yes"},
     {"ssl-verify ssl-verify-cert verify-server-certificate", HF__MEANS({"tls-verify", "none"}), .when = "no"},
     {"trust-server-certificate skip-verify", HF__MEANS({"tls-verify", "none"}), .when = "yes"},
     {"trust-server-certificate skip-verify require-ssl", HF__IGNORED, .when = "no"},
@@ -79,9 +81,11 @@ static int choose(hf__tls_config *tls, const char *scheme, const char *tls_schem
         has_options |= drop_if_empty(texts[i]);
         needs_tls |= *texts[i] != NULL;
     }
+    if (tls->checks_chain && tls->asked == 0)
+        tls->asked = HF__TLS_YES;
     if (tls->asked == HF__TLS_NO && by_scheme)
         return hf__fail(err, HF_EINVALID, "tls=no contradicts %s://; remove one of them", scheme);
-    if (tls->asked == HF__TLS_NO && needs_tls)
+    if (tls->asked == HF__TLS_NO && (needs_tls || tls->checks_chain))
         return hf__fail(err, HF_EINVALID, "tls=no contradicts ca=, cert=, key= and the like; remove it or them");
     if (tls->asked == 0 && has_options && tls_scheme != NULL && !by_scheme)
         return hf__fail(err, HF_EINVALID, "an option like ca=, cert= or tls-verify= requires TLS: write %s://",
@@ -98,6 +102,8 @@ int hf__tls_config_settle(hf__tls_config *tls, const char *scheme, const char *t
         return HF_EINVALID;
     if (tls->on && has_empty_ca) /* the system's CAs would take its place */
         return hf__fail(err, HF_EINVALID, "the option \"ca\" of the store URL is empty; name a file, or leave it out");
+    if (tls->verify == HF__VERIFY_NONE && tls->checks_chain) /* the stricter setting counts */
+        tls->verify = 0;
     if (tls->verify == 0 && tls->skips_name)
         tls->verify = HF__VERIFY_CA;
     if (tls->verify == HF__VERIFY_NONE && tls->ca_file != NULL) /* a named CA is always honoured, as in libpq */

@@ -92,8 +92,7 @@ static const hf__record_backend leases = {get, put, list, watch_open, watch_next
 
 static int kubernetes_open(hf_store *base, const hf_url *url, hf_error *err)
 {
-    static const hf__url_option options[] = {{"skew", HF__AS_TIME(hf__record_store, skew_ms, 0, SKEW_MAX_MS)},
-                                             {NULL}};
+    static const hf__url_option options[] = {{"skew", HF__AS_TIME(hf__record_store, skew_ms, 0, SKEW_MAX_MS)}, {NULL}};
     kubernetes_store           *store = (kubernetes_store *)base;
     hf__server_time             time;
     int                         status;

@@ -66,7 +66,7 @@ static void set_up_socket(const hf__my_conn *conn)
     if (fd < 0)
         return;
     fcntl(fd, F_SETFD, FD_CLOEXEC);
-    if (!conn->target->tls.on)
+    if (!conn->target->tls.on && !conn->target->prefers_tls)
         return;
     fcntl(fd, F_SETFL, O_NONBLOCK);
     setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &at_once, sizeof at_once);
@@ -182,7 +182,7 @@ static void set_options(hf__my_conn *conn)
     size_t               stack = STACK_SIZE;
     unsigned long        packet = 16ul << 20;
     unsigned             no = 0, one_second = 1, tcp = MYSQL_PROTOCOL_TCP;
-    my_bool              tls = target->tls.on;
+    my_bool              verifies = target->tls.on, tls = verifies || target->prefers_tls;
 
     mysql_options(mysql, MYSQL_OPT_NONBLOCK, &stack);
     mysql_options(mysql, MYSQL_SET_CHARSET_NAME, "utf8mb4");
@@ -194,12 +194,13 @@ static void set_options(hf__my_conn *conn)
         mysql_options(mysql, MYSQL_PLUGIN_DIR, "$ORIGIN/" HF_MYSQL_PLUGINS);
     if (target->tcp)
         mysql_options(mysql, MYSQL_OPT_PROTOCOL, &tcp);
-    /* The defaults of both differ from version to version. For tls-verify=none, see stop_verifying(). */
+    /* The defaults of both differ from version to version. Only verifying enforces TLS: see stop_verifying(). */
     mysql_options(mysql, MYSQL_OPT_SSL_ENFORCE, &tls);
-    mysql_options(mysql, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &tls);
+    mysql_options(mysql, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &verifies);
+    if (tls)
+        mysql_optionsv(mysql, MARIADB_OPT_IO_WAIT, wait_in_handshake);
     if (!target->tls.on)
         return;
-    mysql_optionsv(mysql, MARIADB_OPT_IO_WAIT, wait_in_handshake);
     /* On a Unix socket, the first step may reach the handshake before set_up_socket(). This ends its blocking read. */
     if (target->local)
         mysql_options(mysql, MYSQL_OPT_CONNECT_TIMEOUT, &one_second);

@@ -111,8 +111,10 @@ static const char *tls_advice(const char *text)
     return "the server's certificate must name the URL's host, and be signed by ca= or by a CA that this system trusts";
 }
 
-static const char *advice(unsigned number, hf__error_class error_class, const char *text)
+static const char *advice(const hf__my_conn *conn, unsigned number, hf__error_class error_class)
 {
+    if (number == HF__MY_TLS_FAILED && conn->target->prefers_tls && !conn->in_step)
+        return "the server offers TLS, which has failed; if it always does, mend it there, or add tls=no to the URL";
     switch (error_class) {
     case HF__ERROR_RETRY:
         return "another transaction has locked the row, or a dump or a schema change has locked the table";
@@ -123,7 +125,7 @@ static const char *advice(unsigned number, hf__error_class error_class, const ch
                                     : "is it running, and reachable from here?";
     default:
         if (number == HF__MY_TLS_FAILED)
-            return tls_advice(text);
+            return tls_advice(mysql_error(conn->mysql));
         return "see the privileges and settings in docs/stores/databases.md";
     }
 }
@@ -137,8 +139,7 @@ static int fail(hf__my_conn *conn, const char *flaw, hf__reply *reply, hf_error 
     if (reply != NULL)
         reply->error_class = error_class;
     hf__fail(err, status, "the lock database %s: %.200s (MySQL %u); %s", conn->target->url, mysql_error(conn->mysql),
-             number,
-             flaw != NULL && number == ACCESS_DENIED ? flaw : advice(number, error_class, mysql_error(conn->mysql)));
+             number, flaw != NULL && number == ACCESS_DENIED ? flaw : advice(conn, number, error_class));
     if (err != NULL)
         err->sys = (int)number;
     if (status == HF_EREFUSED && !is_permanent(number))

@@ -25,6 +25,7 @@ static const hf__url_option options[] = {
     {"connectTimeout", AS_CONNECT_TIMEOUT(100), .bare_ms = 1, .exact = true},
     {"connect-timeout", AS_CONNECT_TIMEOUT(0)},
     {"socket unix-socket socket-path local-socket", HF__AS_TEXT(hf__my_target, socket)},
+    {"ssl-mode tls", HF__IGNORED, .when = "preferred"},         /* the default */
     {"allow-public-key-retrieval", HF__IGNORED, .when = "yes"}, /* the client library always does */
     {"allow-public-key-retrieval", HF__REFUSED("cannot be turned off; with tls=yes, no key is retrieved")},
     {LOGIN_METHODS, HF__IGNORED, .when = "yes"},
@@ -102,6 +103,7 @@ static int read_all(hf__my_target *target, const hf_url *url, hf_error *err)
                         "localhost:3306, or remove the URL's TLS options");
     if (target->tls.verify == HF__VERIFY_CA) /* the client library verifies the name whenever it verifies the CA */
         target->tls.verify = HF__VERIFY_FULL;
+    target->prefers_tls = !target->tls.on && target->tls.asked == 0 && !target->local;
     return hf__login_settle(&target->login, url, "MYSQL_PWD", err);
 }
 
@@ -140,6 +142,7 @@ bool hf__my_target_copy(hf__my_target *copy, const hf__my_target *target)
     const hf__tls_config *tls = &target->tls;
 
     *copy = (hf__my_target){.tls = {.on = tls->on, .verify = tls->verify},
+                            .prefers_tls = target->prefers_tls,
                             .port = target->port,
                             .tcp = target->tcp,
                             .local = target->local};

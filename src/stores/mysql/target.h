@@ -15,6 +15,7 @@ typedef struct hf__my_target {
     char          *host, *database, *socket;
     hf__login      login;
     hf__tls_config tls;
+    bool           prefers_tls; /* the URL says nothing about TLS: it is used unverified, if the server offers it */
     unsigned       port;
     bool           tcp;   /* a port was given, so "localhost" does not mean the Unix socket */
     bool           local; /* connect through a Unix socket */

@@ -91,9 +91,6 @@ static void check_tls(hf__db_check *c)
     const hf__pg_target *target = &((const hf__postgres *)c->db)->target;
     const char          *risk = hf__tls_risk(target->verify);
 
-    if (target->weakened)
-        hf__report(&c->findings, HF_DANGER, "tls",
-                   "the last ssl=true or sslmode= of the URL overrides a stricter one before it; remove the last");
     if (target->unused_option != NULL)
         hf__report(&c->findings, HF_NOTABLE, "tls",
                    "sslmode=disable leaves %s= unused, so the connection is in plaintext and no certificate is checked",
@@ -159,7 +156,7 @@ static void check_waiting(hf__db_check *c)
 static void check_anonymous(hf__db_check *c)
 {
     static const char sql[] = HF__PG_ANONYMOUS_QUERY(HF__PG_STORE_TABLES);
-    char text[256];
+    char              text[256];
 
     hf__db_check_query(c, sql, text, sizeof text);
     if (text[0] != '\0')

@@ -144,8 +144,8 @@ static int add_native(hf__pg_target *target, const hf_url *url, const PQconninfo
         if ((keyword != NULL || strcmp(param->key, "ssl") == 0) &&
             strcmp(hf__url_param(url, param->key), param->value) != 0)
             status = hf__url_refuse_conflict(param->key, param->key, err);
-        else if (is_param(param, "ssl", "true")) /* as libpq reads its URLs */
-            status = add_keyword(target, "sslmode", "require", err);
+        else if (is_param(param, "ssl", "true"))
+            target->tls = true;
         else if (keyword != NULL && strcmp(keyword, param->key) == 0 && !is_param(param, "sslmode", "no-verify"))
             status = add_keyword(target, keyword, param->value, err);
         else
@@ -185,6 +185,15 @@ static int mode_of(const char *name)
     while (mode < OTHER_MODE && strcmp(name, mode_names[mode]) != 0)
         mode++;
     return mode;
+}
+
+/* libpq would take ssl=true for sslmode=require, even if that lowers another setting. */
+static int require_tls(hf__pg_target *target, hf_error *err)
+{
+    const char *name = value_of(target, "sslmode") != NULL ? value_of(target, "sslmode") : getenv("PGSSLMODE");
+    bool        is_stricter = name != NULL && name[0] != '\0' && mode_of(name) > REQUIRE;
+
+    return add_keyword(target, "sslmode", is_stricter ? name : "require", err);
 }
 
 static bool has_own_ca(void)
@@ -289,6 +298,8 @@ static int add_params(hf__pg_target *target, const hf_url *url, hf_error *err)
 
     if (status == HF_OK)
         status = add_native(target, url, known, &rest, err);
+    if (status == HF_OK && target->tls)
+        status = require_tls(target, err);
     if (status == HF_OK)
         status = add_respelled(target, known, &rest, err);
     if (status == HF_OK)
@@ -387,10 +398,6 @@ static void read_verification(hf__pg_target *target, const PQconninfoOption *all
         target->verify = (ca[0] != '\0' ? access(ca, F_OK) == 0 : has_own_ca()) ? HF__VERIFY_CA : HF__VERIFY_NONE;
     else if (mode == VERIFY_CA)
         target->verify = HF__VERIFY_CA;
-    for (int i = 0; i < target->count; i++) {
-        int other = strcmp(target->keywords[i], "sslmode") == 0 ? mode_of(target->values[i]) : DISABLE;
-        target->weakened |= other > mode && other != OTHER_MODE;
-    }
 }
 
 /* sslrootcert=system stands for OpenSSL's defaults. It implies verify-full; libpq refuses any other mode with it. */

@@ -27,9 +27,8 @@ typedef struct hf__pg_target {
     bool  create;
     bool  notifications;
     int   connections;
-    bool  tls;      /* the URL asks for TLS */
-    int   verify;   /* enum hf__tls_verify if TLS is required and verifies less than fully; otherwise 0 */
-    bool  weakened; /* a later ssl=true or sslmode= overrides a stricter one */
+    bool  tls;    /* the URL asks for TLS */
+    int   verify; /* enum hf__tls_verify if TLS is required and verifies less than fully; otherwise 0 */
 
     /* Each is one of the keywords, or NULL. */
     const char *raised_by;     /* TLS is required only because of this option */

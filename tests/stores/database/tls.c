@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * TLS connections to MySQL and PostgreSQL. A valid certificate is accepted. An expired, untrusted or mismatched
- * certificate is rejected in time and with the reason. The client never falls back to plain text.
+ * certificate is rejected in time and with the reason. A URL that asks for TLS never gets plain text.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -233,14 +233,14 @@ static bool is_plain(const char *url)
 }
 
 /* The result must not depend on the client library's default, even if the server's certificate is untrusted. */
-static void the_url_decides_whether_tls_is_used(void **state)
+static void tls_is_used_unless_the_url_turns_it_off(void **state)
 {
+    const char *database = server.postgres ? "postgres" : "locks";
+
     (void)state;
     use_certificate(&server, "foreign");
-    assert_true(
-        is_plain(db_url("app", server.postgres ? "postgres" : "locks", server.postgres ? "?sslmode=disable" : "")));
-    if (!server.postgres)
-        assert_true(is_plain(db_url("app", "locks", "?tls=no")));
+    assert_false(is_plain(db_url("app", database, "")));
+    assert_true(is_plain(db_url("app", database, server.postgres ? "?sslmode=disable" : "?tls=no")));
     use_certificate(&server, "good");
     assert_false(is_plain(tls_url("app", "ca.pem", "")));
 }
@@ -313,13 +313,12 @@ static void must_send_no_login(const char *url)
 /* Tries plain text as a user who requires TLS, and TLS to a server without it. */
 static void there_is_no_fallback_between_tls_and_plain_text(void **state)
 {
-    static const char *const no_tls[] = {"--loose-skip-ssl", NULL}; /* MariaDB 11.4 makes a certificate by default */
-    const char              *database = server.postgres ? "postgres" : "locks";
+    const char *database = server.postgres ? "postgres" : "locks";
 
     (void)state;
-    must_be_refused(db_url("secure", database, server.postgres ? "?sslmode=disable" : ""), "");
+    must_be_refused(db_url("secure", database, server.postgres ? "?sslmode=disable" : "?tls=no"), "");
     dbserver_kill(&server);
-    dbserver_extra_args = server.postgres ? NULL : no_tls;
+    dbserver_extra_args = NULL;
     assert_true(dbserver_restart(&server));
     must_be_refused(tls_url("app", "ca.pem", ""), "");
     must_send_no_login(db_url("app", database, "?tls-verify=none"));
@@ -335,7 +334,7 @@ int db_tls_group(void)
         cmocka_unit_test(a_valid_certificate_is_accepted),
         cmocka_unit_test(invalid_certificates_are_rejected),
         cmocka_unit_test(without_a_ca_only_the_system_store_is_trusted),
-        cmocka_unit_test(the_url_decides_whether_tls_is_used),
+        cmocka_unit_test(tls_is_used_unless_the_url_turns_it_off),
         cmocka_unit_test(client_certificates_are_presented),
         cmocka_unit_test(any_tls_option_means_tls),
         cmocka_unit_test(a_cut_handshake_is_unreachable_not_refused),

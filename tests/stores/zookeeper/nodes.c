@@ -228,8 +228,7 @@ static void *keep_counting(void *arg)
 static void no_permit_leaks_while_folders_are_deleted(void **state)
 {
     (void)state;
-    hf_client *clients[3] = {open_directly("session=60s"), open_directly("session=60s"),
-                             open_directly("session=60s")};
+    hf_client *clients[3] = {open_directly("session=60s"), open_directly("session=60s"), open_directly("session=60s")};
     remover    r = {.raw = raw};
     pthread_t  removing, locking[3];
     void      *error;
