@@ -72,19 +72,62 @@ static bool semi_sync_is(const hf__survey *s, const char *source, const char *se
     return is_true(s, text);
 }
 
-/* The server may have stopped waiting before its settings were made safe. */
+/* Returns -1 if this account cannot tell. On MySQL, InnoDB's tables fail without the privilege PROCESS, whereas the
+ * list of processes would merely leave out other accounts. */
+static long count_replicas(const hf__survey *s)
+{
+    char value[VALUE_SIZE];
+
+    if (read_status(s, "Slaves_connected", value)[0] == '\0' &&
+        is_true(s, "COUNT(*)>=0 FROM information_schema.innodb_metrics"))
+        s->query(s->arg, "SELECT COUNT(*) FROM information_schema.processlist WHERE command LIKE 'Binlog Dump%'", value,
+                 sizeof value);
+    return value[0] != '\0' ? strtol(value, NULL, 10) : -1;
+}
+
+static long semi_sync_status(const hf__survey *s, const char *source, const char *name, char value[VALUE_SIZE])
+{
+    char whole[64];
+
+    snprintf(whole, sizeof whole, "Rpl_semi_sync_%s_%s", source, name);
+    return strtol(read_status(s, whole, value), NULL, 10);
+}
+
+/* Only MySQL can wait for more than one replica. */
+static bool needs_more_replicas(const hf__survey *s, const char *source, long replicas)
+{
+    char condition[32];
+
+    snprintf(condition, sizeof condition, ">%ld", replicas);
+    return replicas == 0 || semi_sync_is(s, source, "wait_for_slave_count", condition) ||
+           semi_sync_is(s, source, "wait_for_replica_count", condition);
+}
+
+/* The server may have stopped waiting before its settings were made safe. A replica confirms nothing unless its own
+ * half of the plugin is on. */
 static void check_semi_sync_status(const hf__survey *s, const char *source)
 {
-    char name[64], value[VALUE_SIZE];
+    const char *topic = s->role->failover_topic;
+    char        value[VALUE_SIZE];
+    long        confirming = semi_sync_status(s, source, "clients", value);
+    bool        is_known = value[0] != '\0';
 
-    snprintf(name, sizeof name, "Rpl_semi_sync_%s_status", source);
-    if (strcmp(read_status(s, name, value), "OFF") == 0)
-        hf__survey_failover(s, s->role->failover_topic, "semi-synchronous, but the server has stopped waiting",
+    semi_sync_status(s, source, "status", value);
+    if (strcmp(value, "OFF") == 0) {
+        hf__survey_failover(s, topic, "semi-synchronous, but the server has stopped waiting",
                             "let a replica connect and catch up");
-    else
-        hf__report(s->findings, HF_FINE, s->role->failover_topic,
+    } else if (is_known && needs_more_replicas(s, source, confirming)) {
+        hf__report(s->findings, HF_NOTABLE, topic,
+                   "semi-synchronous, but too few replicas confirm (%ld), so each commit hangs; start them, with "
+                   "rpl_semi_sync_%s_enabled=ON",
+                   confirming, strcmp(source, "master") == 0 ? "slave" : "replica");
+    } else {
+        hf__report(s->findings, HF_FINE, topic,
                    "semi-synchronous, and set not to fall back; a failover must promote the replica that is furthest "
                    "ahead");
+        if (is_known && count_replicas(s) > confirming)
+            hf__survey_others(s, "some readers of the binary log");
+    }
 }
 
 /* Returns false if it is off. MySQL has two plugins, which differ in the words of their variables. */
@@ -111,19 +154,6 @@ static bool check_semi_sync(const hf__survey *s, const char *source, const char 
     if (is_safe)
         check_semi_sync_status(s, source);
     return true;
-}
-
-/* Returns -1 if this account cannot tell. On MySQL, InnoDB's tables fail without the privilege PROCESS, whereas the
- * list of processes would merely leave out other accounts. */
-static long count_replicas(const hf__survey *s)
-{
-    char value[VALUE_SIZE];
-
-    if (read_status(s, "Slaves_connected", value)[0] == '\0' &&
-        is_true(s, "COUNT(*)>=0 FROM information_schema.innodb_metrics"))
-        s->query(s->arg, "SELECT COUNT(*) FROM information_schema.processlist WHERE command LIKE 'Binlog Dump%'", value,
-                 sizeof value);
-    return value[0] != '\0' ? strtol(value, NULL, 10) : -1;
 }
 
 /* Only MariaDB remembers a replica that is cut off. A group's members do not read the binary log as replicas do. */

@@ -167,7 +167,7 @@ static void must_judge_semi_sync(hf_client *client)
     db_do("SET GLOBAL rpl_semi_sync_master_wait_point=AFTER_SYNC, GLOBAL rpl_semi_sync_master_enabled=ON");
     assert_non_null(strstr(db_doctor(client, "replication"), "set rpl_semi_sync_master_timeout"));
     db_do("SET GLOBAL rpl_semi_sync_master_timeout=4294967295");
-    assert_non_null(strstr(db_doctor(client, "replication"), "not to fall back"));
+    assert_non_null(strstr(db_doctor(client, "replication"), "too few replicas confirm"));
     db_do("SET GLOBAL rpl_semi_sync_master_wait_point=AFTER_COMMIT");
     assert_non_null(strstr(db_doctor(client, "replication"), "wait_point=AFTER_SYNC"));
     db_do("SET GLOBAL rpl_semi_sync_master_enabled=OFF");

@@ -42,3 +42,9 @@ void hf__survey_failover(const hf__survey *survey, const char *topic, const char
     hf__report(survey->findings, HF_NOTABLE, topic, "%s, so a failover may %s; %s", fact, survey->role->failover_loss,
                remedy);
 }
+
+void hf__survey_others(const hf__survey *survey, const char *which)
+{
+    hf__report(survey->findings, HF_NOTABLE, "asynchronous",
+               "commits do not wait for %s; let a failover promote only a replica for which they wait", which);
+}

@@ -33,4 +33,7 @@ void hf__survey_flush(const hf__survey *survey, const char *setting, const char 
 /* Reports "FACT, so a failover may LOSS; REMEDY". */
 void hf__survey_failover(const hf__survey *survey, const char *topic, const char *fact, const char *remedy);
 
+/* Notes the replicas for which commits do not wait, although they wait for others. */
+void hf__survey_others(const hf__survey *survey, const char *which);
+
 #endif
