@@ -63,7 +63,7 @@ class ShutdownTest {
         assertTrue(store.close(PATIENCE));
         assertTrue(Thread.interrupted());
         assertEquals("first", job.get());
-        assertEquals("first", other.once("job", grant -> "second", NO_WAIT));
+        assertEquals("first", other.once("job", grant -> "second", NO_WAIT, KEEP));
         busy.close();
         assertEquals(List.of(), other.holders("busy"));
     }
@@ -105,6 +105,6 @@ class ShutdownTest {
         };
         assertCode("HF_CANCELLED", () -> store.once("job", stopsEarly, KEEP));
         assertTrue(Thread.interrupted());
-        assertEquals("whole", other.once("job", grant -> "whole", NO_WAIT));
+        assertEquals("whole", other.once("job", grant -> "whole", NO_WAIT, KEEP));
     }
 }
