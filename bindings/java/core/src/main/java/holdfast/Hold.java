@@ -36,7 +36,6 @@ final class Hold {
     private Level kept;
 
     private CompletableFuture<Reply> abandoned;
-    private Lease.Moment firstRefusal;
 
     /** Whether a re-entry may pass over a loss. A firm lease is often left to run out on purpose. */
     private boolean isLossKnown;
@@ -69,12 +68,6 @@ final class Hold {
     /** Tells whether the thread has neither unlocked this exclusive lock nor asked about its loss. */
     boolean isInUse() {
         return !isBorrowed && abandoned == null && count(Mode.MUTEX) + count(Mode.WRITE) > 0;
-    }
-
-    /** Notes that its loss refuses a transaction. Returns the milliseconds since it first did. */
-    long sinceFirstRefusal() {
-        if (firstRefusal == null) firstRefusal = Lease.Moment.now();
-        return firstRefusal.elapsed();
     }
 
     boolean isRenewed() {

@@ -185,9 +185,13 @@ final class Holds {
         if (ofName.isEmpty()) holds.remove(key);
     }
 
-    /** A pool's thread that lets its leases run out would otherwise collect their names without end. */
+    /**
+     * A pool's thread that lets its leases run out would otherwise collect their names without end. The earliest lost
+     * hold stays, so that the transactions under it are still refused.
+     */
     private void sweep() {
-        holds.values().removeIf(ofName -> abandonIfLost(ofName.getFirst()));
+        Hold earliest = inUse().stream().filter(hold -> !hold.grant.isHeld()).reduce(null, (later, earlier) -> earlier);
+        holds.values().removeIf(ofName -> ofName.getFirst() != earliest && abandonIfLost(ofName.getFirst()));
         sweepSize = Math.max(2 * holds.size(), LEAST_SWEEP_SIZE);
     }
 

@@ -6,9 +6,6 @@ import java.util.List;
 
 /** Guards a transaction that begins under locks of {@link Store#asLock}, or refuses it if it can have no guard. */
 record OuterLocks(SpringLocks locks, Holds holds) {
-    /** How long a lease that has run out refuses transactions. It outlasts retries, but spoils no thread for good. */
-    private static final long REFUSAL_TIME = 60_000;
-
     void guard() {
         JoinedLocks transaction = JoinedLocks.current();
         List<Hold> unguarded = holds.inUse().stream()
@@ -27,8 +24,7 @@ record OuterLocks(SpringLocks locks, Holds holds) {
         Grant ended = null;
         for (Hold hold : latestFirst) {
             if (hold.isRenewed() || hold.grant.isHeld()) grants.add(0, hold.grant);
-            else if (hold.sinceFirstRefusal() < REFUSAL_TIME) ended = hold.grant;
-            else hold.abandon();
+            else ended = hold.grant;
         }
         if (ended == null) return grants;
         String text = "rolled back, because this thread has not unlocked " + ended.names + ", whose lease has ended; "
@@ -67,7 +63,6 @@ record OuterLocks(SpringLocks locks, Holds holds) {
         try {
             guard.run();
         } catch (HoldfastException e) {
-
             String text = e.getMessage() + "; this transaction began under the lock " + grant.names.get(0);
             if (e.code().equals("HF_EUNSUPPORTED")) text += Framework.CURRENT.adviceWithoutGuards();
             holds.failure = HoldfastException.of(e.code(), text, e);
