@@ -98,6 +98,12 @@ class DefaultsTest extends Bank {
                 connection.commit();
                 return null;
             });
+            transactions.installGuards();
+            assertPrunes(() -> {
+                Jdbc.lockIn(connection, List.of(id));
+                connection.commit();
+                return null;
+            });
         }
     }
 

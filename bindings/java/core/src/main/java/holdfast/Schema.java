@@ -34,6 +34,7 @@ final class Schema {
             } catch (HoldfastException e) {
                 throw explain(e, database);
             }
+            Sweep.notePool(dataSource, database);
         });
     }
 

@@ -1,14 +1,19 @@
 // SPDX-License-Identifier: MIT
 package holdfast;
 
+import java.lang.ref.WeakReference;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ThreadLocalRandom;
 import javax.sql.DataSource;
 
 /** Prunes a few expired rows of MySQL after one call in 64. PostgreSQL does that by itself. No failure matters. */
 final class Sweep {
     private static final int CALLS = 64;
+    /** The pools through which this program has installed the schema, by the addresses of their databases. */
+    private static final Map<String, WeakReference<DataSource>> KNOWN = new ConcurrentHashMap<>();
 
     private Sweep() {}
 
@@ -26,10 +31,18 @@ final class Sweep {
         }));
     }
 
-    /** For a transaction whose end Holdfast cannot see. The source may be null. */
+    /** For a transaction whose end Holdfast cannot see. Without a source, it takes the one of the installation. */
     static void sometimesThrough(DataSource source, Database database) {
-        if (source == null || !isDue(database)) return;
-        quietly(() -> borrowAndSend(Framework.CURRENT.poolOf(source), database.catalog()));
+        if (isDue(database)) quietly(() -> borrowAndSend(poolFor(source, database), database.catalog()));
+    }
+
+    static void notePool(DataSource source, Database database) {
+        if (database.isMysql) KNOWN.put(database.address(), new WeakReference<>(Framework.CURRENT.poolOf(source)));
+    }
+
+    private static DataSource poolFor(DataSource given, Database database) {
+        if (given != null) return Framework.CURRENT.poolOf(given);
+        return KNOWN.getOrDefault(database.address(), new WeakReference<>(null)).get();
     }
 
     private static boolean isDue(Database database) {
