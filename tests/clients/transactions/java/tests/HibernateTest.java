@@ -301,8 +301,6 @@ class HibernateTest extends Bank {
             STORE.once(id + "-gateway", grant -> "charged", KEEP);
             throw new IOException();
         }));
-        assertEquals("again", STORE.once(id + "-first", grant -> "again", KEEP));
-        assertEquals("again", STORE.once(id + "-second", grant -> "again", KEEP));
         assertEquals("charged", STORE.once(id + "-gateway", grant -> "again", KEEP));
     }
 }

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import com.alibaba.druid.pool.DruidDataSource;
 import com.zaxxer.hikari.HikariDataSource;
 import holdfast.Codec;
 import holdfast.Grant;
@@ -90,12 +91,12 @@ class OpenTransactionTest extends Bank {
     }
 
     @Test
-    void onceThatWritesFailsAndSoDoesItsTransaction() throws Exception {
+    void onceThatWritesFailsWithItsTransactionAndIsNotRepeated() throws Exception {
         assertCode("HF_ETRANSACTION", () -> bank.inTransaction(
                 () -> assertCode("HF_ETRANSACTION", () -> STORE.once(id, grant -> pay(), KEEP))));
         assertCode("HF_ETRANSACTION", () -> new JdbcTransactions(STORE, POOL).run(id + "-other",
-                tx -> assertCode("HF_ETRANSACTION", () -> STORE.once(id, grant -> pay(tx.connection()), KEEP))));
-        assertEquals("again", STORE.once(id, grant -> "again", KEEP));
+                tx -> assertCode("HF_ETRANSACTION", () -> STORE.once(id + 2, grant -> pay(tx.connection()), KEEP))));
+        assertCode("HF_RESULT_LOST", () -> STORE.once(id, grant -> "charged again", KEEP));
         assertEquals(0, balance(id));
     }
 
@@ -181,7 +182,6 @@ class OpenTransactionTest extends Bank {
             bank.send(read);
             return STORE.once(id, grant -> pay(), KEEP);
         }));
-        assertEquals("again", STORE.once(id, grant -> "again", KEEP));
     }
 
     @Test
@@ -231,6 +231,19 @@ class OpenTransactionTest extends Bank {
             return pay(transaction.connection());
         }, lock));
         assertEquals(1, balance(id));
+    }
+
+    @Test
+    void druidsStatisticsDoNotGrow() throws Exception {
+        try (DruidDataSource druid = (DruidDataSource) Pools.druid(SERVER)) {
+            JdbcTransactions transactions = new JdbcTransactions(STORE, druid);
+            for (int i = 0; i < 30; i++) {
+                List<String> inner = List.of("inner" + id + i);
+                transactions.once(List.of(id), id + i, Codec.TEXT, tx -> Jdbc.lockIn(tx.connection(), inner, () -> ""));
+            }
+            int texts = druid.getDataSourceStat().getSqlStatMap().size();
+            assertTrue(texts > 0 && texts < 30, texts + " texts");
+        }
     }
 
     @Test

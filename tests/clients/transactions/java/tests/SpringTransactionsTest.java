@@ -177,10 +177,9 @@ class SpringTransactionsTest extends Bank {
         assertCode("HF_ETRANSACTION", () -> transactions.once(id, Codec.TEXT, transaction -> {
             beforeCommit(() -> beforeCompletion(() -> failQuietly(transaction.connection())));
             afterCommit(() -> hasSeenCommit.set(true));
-            return STORE.once(id + "-inner", grant -> pay(POOL), KEEP);
+            return pay(POOL);
         }, every));
         assertFalse(hasSeenCommit.get());
-        assertEquals("again", STORE.once(id + "-inner", grant -> "again", KEEP));
         transactions.once(id, Codec.TEXT, transaction -> pay(POOL), every);
         assertEquals(1, balance(id));
     }

@@ -7,9 +7,12 @@ import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.SQLWarning;
 import java.sql.Statement;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.Consumer;
+import java.util.regex.Pattern;
 
 /** Sends Holdfast's own statements on a connection of the application, and translates their errors. */
 final class Database {
@@ -20,6 +23,9 @@ final class Database {
     private static final long ENDLESS = 36_500 * 86_400_000L;
     /** How long a statement that waits for no other transaction may take, in milliseconds. */
     private static final int ANSWER_TIMEOUT = 10_000;
+
+    private static final Pattern ROUTINE_CALL = Pattern.compile("(CALL |SELECT (concat\\()?)holdfast_");
+    private static final Pattern ARGUMENT = Pattern.compile("'([^']*)'|(?<=, )\\d+");
 
     private static final Class<?> DRUID = Libraries.find("com.alibaba.druid.pool.DruidPooledConnection");
     private static final Class<?> PGJDBC = Libraries.find("org.postgresql.core.BaseConnection");
@@ -190,12 +196,23 @@ final class Database {
 
     /** Sends a statement as it is, without preparing it. Returns its first value, or null if it has none. */
     String send(String sql) {
+        if (ROUTINE_CALL.matcher(sql).lookingAt() && isBehindDruid()) return sendPrepared(sql);
         return call(() -> {
             try (Statement statement = connection.createStatement()) {
                 statement.setEscapeProcessing(false);
                 return firstRow(statement, () -> statement.execute(sql), row -> row.getString(1));
             }
         });
+    }
+
+    /** Druid keeps statistics for each text, so there the arguments become parameters. */
+    private String sendPrepared(String call) {
+        List<Object> values = new ArrayList<>();
+        String text = ARGUMENT.matcher(call).replaceAll(found -> {
+            values.add(found.group(1) != null ? found.group(1) : Long.valueOf(found.group()));
+            return "?";
+        });
+        return query(text, row -> row.getString(1), values.toArray());
     }
 
     /** Like {@link #send}, but the driver closes the connection if the answer does not come in time. */

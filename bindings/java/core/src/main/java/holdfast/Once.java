@@ -29,20 +29,28 @@ record Once<T>(Store store, String name, Codec<T> codec, Map<String, Object> opt
     private <E extends Exception> T workAndMark(Store.TypedWork<T, E> work, Grant grant) throws E {
         WriteWatch watch = new WriteWatch();
         T result = work.run(grant);
-        if (watch.hasWritten()) throw refuseCommit(watch.transaction);
+        if (watch.hasWritten()) throw refuseCommit(watch.transaction, grant);
         Interrupts.requireNone(name);
         Codec.Encoded<T> encoded = encode(result);
-        String stored = HexFormat.of().formatHex(Results.forStore(encoded.stored()));
-        grant.complete(stored).requireOk("; the work of " + name + " has run, but may run again");
+        mark(grant, encoded.stored());
         return encoded.result();
     }
 
-    private HoldfastException refuseCommit(OpenTransaction transaction) {
+    /** The work may have had an effect outside the database too. So it is marked, but no later call succeeds. */
+    private HoldfastException refuseCommit(OpenTransaction transaction, Grant grant) {
+        String remedy = "; use Jdbc.onceIn or SpringGuards.onceIn, or write outside the work; to let it run again, "
+                + "check its other effects, and remove its mark with 'holdfast forget'";
         String text = "the work of " + name + " has written in an open transaction, with which a store's mark cannot "
-                + "commit; use Jdbc.onceIn or SpringGuards.onceIn, or write outside the work";
-        HoldfastException refusal = HoldfastException.of("HF_ETRANSACTION", text);
+                + "commit, so those writes are rolled back";
+        HoldfastException refusal = HoldfastException.of("HF_ETRANSACTION", text + remedy);
         transaction.failCommit(refusal);
+        mark(grant, Results.lost("its writes in an open transaction were rolled back" + remedy));
         return refusal;
+    }
+
+    private void mark(Grant grant, byte[] result) {
+        String stored = HexFormat.of().formatHex(Results.forStore(result));
+        grant.complete(stored).requireOk("; the work of " + name + " has run, but may run again");
     }
 
     /** The work is done even if its result cannot be stored. Later callers then get HF_RESULT_LOST. */

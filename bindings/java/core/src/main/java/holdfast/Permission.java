@@ -59,8 +59,8 @@ final class Permission {
     /** Permits what was locked before the transaction's scope. That scope has its own proof, and ends this too. */
     void addLocked(List<String> digests) {
         if (!database.isMysql) return;
-        String entry = "_binary'[" + LockIn.newTag() + "," + String.join(",", digests) + "]'";
-        database.send("SELECT CONCAT_WS(_binary'', @holdfast_passed, " + entry + ") INTO @holdfast_passed");
+        byte[] entry = Utf8.encode("[" + LockIn.newTag() + "," + String.join(",", digests) + "]");
+        database.execute("SELECT CONCAT_WS(_binary'', @holdfast_passed, ?) INTO @holdfast_passed", entry);
     }
 
     private void begin(List<String> rows, List<String> digests, List<String> stamps, long wait) {
