@@ -184,14 +184,6 @@ class HabitsTest extends NestedCalls {
     }
 
     @Test
-    void aSecondLockAtMysqlsDefaultLevelNeedsARetry() throws Exception {
-        assumeFalse(Support.isPostgresql());
-        Callable<String> inner = () -> teller.locked(id, this::deposit);
-        assertCode("HF_RETRY", () -> teller.locked("order" + id, inner));
-        assertEquals("balance 1", teller.withRetries("order" + id, inner));
-    }
-
-    @Test
     void aReadThroughPlainJdbcAgesAReadOnlySnapshotToo() {
         assertCode("HF_ETRANSACTION", () -> teller.inSnapshot(() -> {
             balance();

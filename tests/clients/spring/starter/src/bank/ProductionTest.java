@@ -107,6 +107,30 @@ class ProductionTest {
                 assertThat(context).getFailure().hasStackTraceContaining("only a database keeps a mark for ever"));
     }
 
+    static class Before {
+        @Once(key = "#key", request = "#key", keep = "1h")
+        public void charge(String key) {}
+    }
+
+    static class After {
+        @Once(key = "#key", request = "#key", keep = "1h")
+        @Transactional
+        public void charge(String key) {}
+    }
+
+    @Test
+    void doneWorkIsNotRepeatedOnceItsMethodHasATransaction() {
+        var both = APPLICATION.withUserConfiguration(Support.WithTransactions.class, Before.class, After.class);
+        both.withBean(JdbcTransactionManager.class, Support.newDatabase())
+                .withPropertyValues("holdfast.guards.install=true")
+                .run(context -> {
+                    context.getBean(Before.class).charge("old");
+                    assertThat(assertCode("HF_MISMATCH", () -> context.getBean(After.class).charge("old")))
+                            .hasMessageContaining("@Transactional");
+                    for (int i = 0; i < 2; i++) context.getBean(After.class).charge("new");
+                });
+    }
+
     @Test
     void aLocalStoreIsRefused() {
         var requiring = APPLICATION.withPropertyValues("holdfast.require-shared=true");

@@ -279,6 +279,7 @@ public final class Grant implements AutoCloseable {
     private CompletableFuture<Reply> release(Map<String, Object> members) {
         if (isClosed.getAndSet(true)) return completedFuture(CLOSED_BEFORE);
         onEnd.run();
+        if (!endsWithTransaction && reply.has("stamps")) PlainReleases.add(names);
         if (isHeld()) return agent.release(lease, members);
         agent.release(lease);
         return completedFuture(LOST_BEFORE);

@@ -80,7 +80,7 @@ final class InnerWaits {
     /** Returns null if the store refuses, as when a dead holder still has a flag. The wait has its limit anyway. */
     private Grant raise(List<String> flags) throws InterruptedException {
         try {
-            return flags.isEmpty() ? null : store.tryUncounted(flags);
+            return flags.isEmpty() ? null : store.tryUncounted("mutex", flags);
         } catch (HoldfastException e) {
             return null;
         }

@@ -22,7 +22,7 @@ final class JoinedLocks implements TransactionSynchronization {
 
     private boolean isEnding;
 
-    /** What the latest failed attempt to lock has thrown , or null. */
+    /** What the latest failed attempt to lock has thrown, or null. */
     RuntimeException lockFailure;
 
     /** Returns those of the thread's transaction, whose end must be observable. */
@@ -86,8 +86,11 @@ final class JoinedLocks implements TransactionSynchronization {
         Grant grant = lock.grant();
         grant.endsWithTransaction = true;
         releases.push(() -> {
-            grant.endsWithTransaction = false;
-            release.run();
+            try {
+                release.run();
+            } finally {
+                grant.endsWithTransaction = false;
+            }
         });
     }
 

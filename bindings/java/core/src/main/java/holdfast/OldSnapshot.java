@@ -2,6 +2,7 @@
 package holdfast;
 
 import java.sql.Connection;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
@@ -25,19 +26,29 @@ record OldSnapshot(Grant grant) implements TransactionSynchronization {
         TransactionSynchronizationManager.registerSynchronization(new OldSnapshot(grant));
     }
 
-    /**
-     * Refuses a new lock in a transaction of MySQL whose snapshot may be older. A guard would not notice a holder that
-     * has none, such as Redisson or a statement in autocommit. PostgreSQL refuses a lost update by itself.
-     */
-    static void requireNone(Grant grant) {
-        if (anyConnection(OldSnapshot::hasReadOnMysql)) throw refusal(grant);
+    /** Tells whether the thread's transaction is on MySQL, and may have a snapshot already. */
+    static boolean existsOnMysql() {
+        return anyConnection(OldSnapshot::hasReadOnMysql);
     }
 
-    static HoldfastException refusal(Grant grant) {
-        String text = "this transaction has used the database before the lock " + grant.names
-                + ", so its snapshot could hide an earlier holder's commit";
-        return HoldfastException.of("HF_RETRY", text + Jdbc.LOCK_FIRST);
+    /**
+     * Lets a new transaction of MySQL run at READ COMMITTED in place of REPEATABLE READ, so that it can lock again after
+     * a read. The session keeps its level. A binary log of statements allows no lower one.
+     */
+    static void prevent(Connection connection) {
+        if (!isAtMysqlsDefault(connection) || Shards.wraps(connection)) return;
+        Database database = new Database(connection);
+        try {
+            if ("1".equals(database.send("SELECT @@log_bin AND @@binlog_format = 'STATEMENT' AS v"))) return;
+            database.send("SET TRANSACTION ISOLATION LEVEL READ COMMITTED");
+        } catch (HoldfastException e) {
+            return; // the pool has begun the transaction, or a proxy refuses the statement
+        }
+        TransactionSynchronizationManager.registerSynchronization(new Prevented(connection));
+        database.send("START TRANSACTION"); // a driver sends no rollback before this, and the level would stay
     }
+
+    private record Prevented(Connection connection) implements TransactionSynchronization {}
 
     /** Call it after this place has committed under the transaction's lock. Later writes may rest on older values. */
     static void forbidFurtherWrites(String place) {
@@ -55,7 +66,9 @@ record OldSnapshot(Grant grant) implements TransactionSynchronization {
     }
 
     private static boolean anyConnection(Predicate<Connection> test) {
-        List<Connection> connections = SpringThread.current().connections();
+        List<Connection> connections = new ArrayList<>(SpringThread.current().connections());
+        SpringThread.find(Prevented.class)
+                .ifPresent(found -> connections.removeIf(each -> Wrappers.isSame(each, found.connection)));
         AtomicBoolean isFound = new AtomicBoolean();
         SpringThread.keepingRoutes(() -> isFound.set(connections.stream().anyMatch(test)));
         return isFound.get();
@@ -68,8 +81,7 @@ record OldSnapshot(Grant grant) implements TransactionSynchronization {
 
     /** MySQL refuses to set even the same level once a table was used. ShardingSphere does not pass that on. */
     private static boolean hasReadOnMysql(Connection connection) {
-        if (!Database.productOf(connection).matches("MySQL|MariaDB")) return false;
-        if (Database.call(connection::getTransactionIsolation) != Connection.TRANSACTION_REPEATABLE_READ) return false;
+        if (!isAtMysqlsDefault(connection)) return false;
         if (Shards.wraps(connection)) return true;
         try {
             new Database(connection).send("SET TRANSACTION ISOLATION LEVEL REPEATABLE READ");
@@ -77,6 +89,11 @@ record OldSnapshot(Grant grant) implements TransactionSynchronization {
         } catch (HoldfastException e) {
             return SqlErrors.isRefusal(e, IN_PROGRESS); // a proxy may refuse the statement as such
         }
+    }
+
+    private static boolean isAtMysqlsDefault(Connection connection) {
+        return Database.productOf(connection).matches("MySQL|MariaDB")
+                && Database.call(connection::getTransactionIsolation) == Connection.TRANSACTION_REPEATABLE_READ;
     }
 
     private static boolean hidesCommits(Connection connection) {

@@ -36,6 +36,8 @@ public final class Option {
     static final String LOCK_IN = "lockIn";
     /** The member with which a call of {@link Transactions} that has no key sends no guard. */
     static final String UNGUARDED = "unguarded";
+    /** The member with which a call of {@link SpringTransactions} on MySQL runs at READ COMMITTED. */
+    static final String LOCKS_AGAIN = "locksAgain";
 
     /** The member with the SHA-256 of a payload, in hexadecimal. */
     static final String REQUEST = "request_sha256";
@@ -130,7 +132,8 @@ public final class Option {
      * <p>If the wait ends, the call borrows a connection and looks for a silent holder. If that ends one, it waits
      * for one more second. If the pool gives no connection within a second, the call fails with
      * {@link HoldfastException.Busy}, and the look follows as soon as a connection is free. Now and then, a call also
-     * prunes expired rows through the pool, in the background.
+     * prunes expired rows through the pool, in the background. Without this option, it takes the pool with which
+     * the program has called {@link Transactions#installGuards}.
      *
      * @param pool a data source of the same database
      * @return an option for {@link Jdbc#lockIn}

@@ -81,7 +81,7 @@ public final class SpringGuards {
      * @param names the mutexes to take. Those that an earlier join of this transaction has taken are not taken again
      * @throws HoldfastException.Busy after 10 s, or at once if this thread holds a name in another way, such as
      *     {@link Store#asLock}. In that case guard the lock that it has, with {@code lock.grant().guard(connection)}
-     * @throws HoldfastException.Retry at MySQL's default level, if the transaction has used a table or has another lock
+     * @throws HoldfastException.Retry if the transaction's snapshot may hide the writes of an earlier holder
      * @throws HoldfastException with {@code HF_ETRANSACTION} outside a transaction, or if entities were changed before
      *     the first join of the transaction
      */
@@ -120,11 +120,12 @@ public final class SpringGuards {
         }
         if (earlier.isEmpty()) Sessions.requireUnchanged();
         if (Libraries.HAS_HIBERNATE && !Libraries.HAS_RECENT_HIBERNATE) OlderHibernate.requireNoEntities();
+        Runnable requireNoRival = SpringRivals.watch(store, missing, request);
         try {
             Grant grant = Refusals.during(Tally.of(store), () -> store.acquire("mutex", missing, request));
             store.holds().bind(grant);
             registerSynchronization(new Joined(missing, grant));
-            OldSnapshot.requireNone(grant);
+            requireNoRival.run();
             grant.guard(connection);
         } catch (InterruptedException e) {
             throw HoldfastException.interrupted("the wait for " + missing, e);
@@ -188,6 +189,7 @@ public final class SpringGuards {
     private record Joined(List<String> names, Grant grant) implements TransactionSynchronization {
         @Override
         public void afterCompletion(int status) {
+            grant.endsWithTransaction = true; // so that it counts as no plain release
             grant.end(null);
         }
     }

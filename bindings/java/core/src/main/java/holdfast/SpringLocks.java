@@ -23,7 +23,6 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
  * {@link SpringGuards}.
  */
 public final class SpringLocks {
-
     private final SpringWarnings warnings = new SpringWarnings();
 
     private final Store store;
@@ -82,6 +81,31 @@ public final class SpringLocks {
     /** {@return an option with which {@link SpringTransactions#run} sends no guard} */
     public static Option unguarded() {
         return new Option(Option.UNGUARDED, true);
+    }
+
+    /** {@return an option for work that takes a further lock, with which it runs at READ COMMITTED on MySQL} */
+    public static Option locksAgain() {
+        return new Option(Option.LOCKS_AGAIN, true);
+    }
+
+    /**
+     * Tells whether the store has a mark of this key. The metrics do not count the question.
+     *
+     * @param key the name of the work
+     * @return false if the work is not done, even if it is running
+     * @throws InterruptedException if the thread is interrupted
+     */
+    public boolean isDoneInStore(String key) throws InterruptedException {
+        try {
+            Grant grant = store.tryUncounted("once", List.of(key));
+            if (grant.reply.is("HF_DONE")) return true;
+            grant.end(null);
+            return false;
+        } catch (HoldfastException e) {
+            if (e instanceof HoldfastException.Busy) return false;
+            if (e.code().equals("HF_MISMATCH")) return true; // its mark has a request
+            throw e;
+        }
     }
 
     /**
@@ -181,6 +205,7 @@ public final class SpringLocks {
     /** Like {@link #afterBegin(List)}, for the locks of an earlier transaction and of {@link Store#asLock}. */
     public void afterBegin() {
         Holds holds = holds();
+        if (SpringThread.canWrite()) SpringRivals.afterBegin();
         if (!hasGuards && SpringThread.canWrite()) {
             holds.grants().filter(grant -> grant.hasOpenGuard).forEach(SpringUnguarded::checkAtCommit);
         }
@@ -480,11 +505,13 @@ public final class SpringLocks {
     /** The deadline is null if the caller has given no limit. */
     private void lockAndGuard(ThreadLock lock, Map<String, Object> request, Deadline deadline)
             throws InterruptedException {
-        lock.take(request);
+        Map<String, Object> noted = new HashMap<>(request);
+        Runnable check = isHeld(lock) ? () -> {} : SpringRivals.watch(store, List.of(lock.getName()), noted);
+        lock.take(noted);
         boolean isNew = lock.isLastLevel();
         JoinedLocks.current().keep(lock);
         try {
-            if (isNew) requireNoSnapshot(lock.grant());
+            requireNoRival(check);
             guard(List.of(lock.grant()), deadline == null ? Deadline.in(Database.WAIT) : deadline);
             if (!isNew) Sessions.refreshFurther(Refresh.of(request));
         } catch (RuntimeException e) {
@@ -493,9 +520,13 @@ public final class SpringLocks {
         }
     }
 
-    private static void requireNoSnapshot(Grant grant) {
+    private boolean isHeld(ThreadLock lock) {
+        return holds().grants().anyMatch(grant -> grant.isHeld() && grant.names.contains(lock.getName()));
+    }
+
+    private static void requireNoRival(Runnable check) {
         try {
-            OldSnapshot.requireNone(grant);
+            check.run();
         } catch (RuntimeException e) {
             throw JoinedLocks.current().refuse(e);
         }

@@ -3,6 +3,7 @@ package holdfast;
 
 import java.sql.Connection;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.BooleanSupplier;
 import org.springframework.transaction.TransactionSystemException;
 import org.springframework.transaction.support.TransactionSynchronization;
@@ -55,6 +56,14 @@ final class SpringThread implements Framework.Managed {
     static void keepingRoutes(Runnable statements) {
         if (Libraries.HAS_SPRING_JDBC) SpringConnections.keepingRoutes(statements);
         else statements.run();
+    }
+
+    /** Returns the transaction's first callback of this type. */
+    static <T> Optional<T> find(Class<T> type) {
+        return TransactionSynchronizationManager.getSynchronizations().stream()
+                .filter(type::isInstance)
+                .map(type::cast)
+                .findFirst();
     }
 
     /** Returns the bound resources of this type, such as the holders of sessions. */

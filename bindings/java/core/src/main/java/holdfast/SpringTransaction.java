@@ -66,6 +66,9 @@ public final class SpringTransaction extends Transaction {
         }
         Sessions.requireKnown();
         watchRoute = RouteWatch.beforeGuard(dataSource, connection);
+        SpringRivals.afterBegin();
+        boolean isUnderOuterLock = SpringThread.find(JoinedLocks.class).isPresent(); // its guard relies on the snapshot
+        if (locks.terms.locksAgain() && !isUnderOuterLock) OldSnapshot.prevent(connection);
     }
 
     @Override

@@ -26,7 +26,9 @@ record SpringUnguarded(Grant grant) implements TransactionSynchronization {
 
     /** Only a guard could tell whether an earlier holder has committed since the snapshot. */
     static void requireNoSnapshot(Grant grant) {
-        if (Sessions.mayHaveRead() && OldSnapshot.isPossible()) throw OldSnapshot.refusal(grant);
-        OldSnapshot.requireNone(grant);
+        if (!(Sessions.mayHaveRead() && OldSnapshot.isPossible()) && !OldSnapshot.existsOnMysql()) return;
+        String text = "this transaction has used the database before the lock " + grant.names
+                + ", so its snapshot could hide an earlier holder's commit";
+        throw HoldfastException.of("HF_RETRY", text + Jdbc.LOCK_FIRST);
     }
 }

@@ -290,6 +290,7 @@ public final class Store implements AutoCloseable {
      * <p>This call is for work outside a database, such as a payment through a gateway. Inside a transaction, it marks
      * the work at once, so a rollback does not cause a second payment. If the work writes in an open transaction of
      * Spring or of {@link Transactions}, the call and that transaction's commit fail with {@code HF_ETRANSACTION}.
+     * The work is not repeated then, and later calls fail with {@code HF_RESULT_LOST}.
      * Holdfast cannot see a transaction that you commit yourself. For work that writes to a database, use
      * {@link Transactions#once} or {@link Jdbc#onceIn}, whose mark commits together with the writes.
      *
@@ -428,9 +429,10 @@ public final class Store implements AutoCloseable {
         return CountedAcquire.around(this, names, () -> awaitAndWatch(acquisition, names));
     }
 
-    /** Tries once for mutexes that serve Holdfast itself, and that neither the metrics nor the log show. */
-    Grant tryUncounted(List<String> names) throws InterruptedException {
-        return await(new Acquisition(agents, "mutex", names, Map.of("wait", 0L)), names);
+    /** Tries once for names that serve Holdfast itself, and that neither the metrics nor the log show. */
+    Grant tryUncounted(String op, List<String> names) throws InterruptedException {
+        Map<String, Object> request = op.equals("once") ? Map.of("wait", 0L, "keep", 1000L) : Map.of("wait", 0L);
+        return await(new Acquisition(agents, op, names, request), names);
     }
 
     private Grant awaitAndWatch(Acquisition acquisition, Collection<String> names) throws InterruptedException {

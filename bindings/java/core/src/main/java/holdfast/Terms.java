@@ -44,7 +44,13 @@ final class Terms {
     private void checkOption(String name) {
         String option = "the option " + (name.equals(Option.REQUEST) ? "request" : name);
         switch (name) {
-            case "wait", "retries", Option.CALLED, Option.LOCK_IN, Option.UNGUARDED, Option.REFRESH -> {}
+            case "wait",
+                    "retries",
+                    Option.CALLED,
+                    Option.LOCK_IN,
+                    Option.UNGUARDED,
+                    Option.REFRESH,
+                    Option.LOCKS_AGAIN -> {}
             case Option.REQUEST, "keep", "every" -> require(mark != null, option + " needs a key; call once()");
             case "zone", "offset", "period", "tries" -> require(isPeriodic(), option + " needs the option every");
             default -> {
@@ -64,6 +70,10 @@ final class Terms {
 
     boolean isGuarded() {
         return !options.containsKey(Option.UNGUARDED);
+    }
+
+    boolean locksAgain() {
+        return options.containsKey(Option.LOCKS_AGAIN);
     }
 
     boolean needsStore() {
@@ -146,9 +156,7 @@ final class Terms {
     Map<String, Object> ofJob() {
         Map<String, Object> request = withRestOfWait();
         if (mark.keep() > Mark.STORE_KEEP_MAX) request.put("keep", Mark.STORE_KEEP_MAX);
-        request.remove("retries");
-        request.remove(Option.LOCK_IN);
-        request.remove(Option.REFRESH);
+        request.keySet().removeAll(Set.of("retries", Option.LOCK_IN, Option.REFRESH, Option.LOCKS_AGAIN));
         return request;
     }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 package holdfast.spring;
 
+import holdfast.HoldfastException;
 import holdfast.Option;
 import holdfast.SpringLockIn;
 import holdfast.SpringLocks;
@@ -9,7 +10,7 @@ import holdfast.SpringTransactions;
 import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 import org.springframework.core.NestedExceptionUtils;
 import org.springframework.transaction.interceptor.TransactionAttribute;
 
@@ -23,8 +24,9 @@ final class GuardedRunner implements Runner {
     private final Object manager;
     private final TransactionAttribute attribute;
     private final boolean isPeriodic;
-    private final boolean hasGuards;
-    private final BooleanSupplier hasStore;
+    private final List<Option> ownOptions;
+    /** It gives null in an application without a store. */
+    private final Supplier<SpringLocks> store;
 
     /** What a method has returned, or the exception after which Spring's rules let its transaction commit. */
     private record Outcome(Object result, Exception exception) {}
@@ -34,15 +36,15 @@ final class GuardedRunner implements Runner {
             Settings settings,
             ResultForm<?> form,
             TransactionAdvice advice,
-            boolean hasGuards,
-            BooleanSupplier hasStore) {
+            List<Option> ownOptions,
+            Supplier<SpringLocks> store) {
         manager = advice.manager();
         attribute = advice.attribute();
         this.transactions = transactions.with(attribute);
         this.settings = settings;
         this.form = form;
-        this.hasStore = hasStore;
-        this.hasGuards = hasGuards;
+        this.ownOptions = ownOptions;
+        this.store = store;
         isPeriodic = settings.isPeriodic();
     }
 
@@ -68,16 +70,28 @@ final class GuardedRunner implements Runner {
         List<String> names = storeNames(call);
         List<Option> options = optionsOf(call);
         if (call.names.isEmpty() && !isPeriodic) {
-            if (hasStore.getAsBoolean()) names = List.of(call.key);
+            if (store.get() != null) names = List.of(call.key);
             else options.add(SpringLockIn.first(List.of(call.key)));
         }
         T result = transactions.once(
                 names,
                 call.key,
                 form.codec(),
-                tx -> form.wrap().apply(call.runMethod(contextOf(call, tx))),
+                tx -> form.wrap().apply(runUnlessDoneInStore(call, tx)),
                 call.withWait(options));
         return form.unwrap().apply(result);
+    }
+
+    /** Before the method got its transaction, the store kept its marks. Such a method has keep. */
+    private Object runUnlessDoneInStore(Call call, SpringTransaction transaction) throws Exception {
+        SpringLocks locks = isPeriodic || settings.hasTransactionLock() ? null : store.get();
+        if (locks != null && settings.hasKeep() && locks.isDoneInStore(call.key)) {
+            String text = "the store has " + call.key + " as done, but this database has no mark of it; the work was "
+                    + "done before " + Methods.nameOf(settings.method) + " got @Transactional, or by other code that "
+                    + "needs a key of its own";
+            throw HoldfastException.of("HF_MISMATCH", text, null);
+        }
+        return call.runMethod(contextOf(call, transaction));
     }
 
     private Outcome outcomeOf(Call call, SpringTransaction transaction) throws Exception {
@@ -110,7 +124,7 @@ final class GuardedRunner implements Runner {
         options.addAll(call.onceOptions);
         options.add(Option.retries(settings.retries));
         if (settings.hasTransactionLock()) options.add(SpringLockIn.first(call.names));
-        if (!hasGuards) options.add(SpringLocks.unguarded());
+        options.addAll(ownOptions);
         return options;
     }
 }

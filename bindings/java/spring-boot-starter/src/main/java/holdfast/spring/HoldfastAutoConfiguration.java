@@ -89,8 +89,8 @@ public class HoldfastAutoConfiguration {
             Databases databases,
             Environment environment,
             TransactionWatch watch,
-            ObjectProvider<ResultJson> json) {
-        return new Runners(store, owner.getIfAvailable(), databases, Switches.of(environment), watch.outer, json);
+            ConfigurableListableBeanFactory beans) {
+        return new Runners(store, owner.getIfAvailable(), databases, Switches.of(environment), watch.outer, beans);
     }
 
     @Bean

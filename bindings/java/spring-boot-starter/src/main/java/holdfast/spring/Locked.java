@@ -42,9 +42,9 @@ import java.lang.annotation.Target;
  * committed and no guard was refused.
  *
  * <p>Without {@code REQUIRES_NEW}, a call inside a transaction joins it, and keeps its lock until that transaction
- * ends. At MySQL's default level, it fails with {@link holdfast.HoldfastException.Retry} if that transaction has used a
- * table or has another lock, so lock first, or give that one transaction {@code isolation = READ_COMMITTED}. If it has
- * another lock already, a wait that ends fails with {@code Retry} too, for the outer method's {@link #retries}. A
+ * ends. If it has another lock already, a wait that ends fails with {@link holdfast.HoldfastException.Retry}, for the
+ * outer method's {@link #retries}. At MySQL's default level, so does a call whose lock has had another holder since the
+ * transaction began. The starter avoids that level if the outer method has a lock too, and its code shows the call. A
  * transaction that has completed, as in a listener after the commit, counts as absent. An interrupt ends the wait with
  * {@code HF_CANCELLED}, and the thread stays interrupted.
  *

@@ -22,6 +22,9 @@ import java.lang.annotation.Target;
  * {@link #keep} or a period. Its result may have up to 64 KiB, and it runs again if its process dies between the work
  * and the mark.
  *
+ * <p>If a method with {@link #keep} gets a transaction, a key that the store has as done fails with
+ * {@code HF_MISMATCH}. If it loses its transaction, the marks in the database no longer count.
+ *
  * <p><b>With {@code @Scheduled},</b> a machine that finds the job running elsewhere stands by on a thread of its own,
  * so its scheduler stays free. It takes the job over if the other machine fails or dies. A call from your own code
  * waits for the other machine instead.

@@ -1,18 +1,22 @@
 // SPDX-License-Identifier: MIT
 package holdfast.spring;
 
+import holdfast.Option;
 import holdfast.SpringLocks;
 import holdfast.Store;
 import java.lang.reflect.Method;
 import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.Type;
-import java.util.function.BooleanSupplier;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Supplier;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
-import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.core.GenericTypeResolver;
 import org.springframework.core.ResolvableType;
 import org.springframework.transaction.PlatformTransactionManager;
+import org.springframework.transaction.TransactionDefinition;
 import org.springframework.util.Assert;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.function.SingletonSupplier;
@@ -27,6 +31,7 @@ final class Runners {
 
     private final SpringLocks locks;
     private final Databases databases;
+    private final ListableBeanFactory beans;
     private final boolean hasGuards;
     private final OuterTransactions outer;
     private final SingletonSupplier<ResultJson> json;
@@ -37,7 +42,8 @@ final class Runners {
             Databases databases,
             Switches switches,
             OuterTransactions outer,
-            ObjectProvider<ResultJson> json) {
+            ListableBeanFactory beans) {
+        this.beans = beans;
         this.store = store;
         this.owner = owner;
         locks = SpringLocks.install(store);
@@ -45,7 +51,8 @@ final class Runners {
         if (!hasGuards) locks.turnGuardsOff();
         this.databases = databases;
         this.outer = outer;
-        this.json = SingletonSupplier.of(() -> json.getIfAvailable(Runners::jackson));
+        json = SingletonSupplier.of(
+                () -> beans.getBeanProvider(ResultJson.class).getIfAvailable(Runners::jackson));
     }
 
     /** The advice is null for a method without a transaction. Throws IllegalArgumentException if no runner fits. */
@@ -56,7 +63,7 @@ final class Runners {
         ResultForm<?> form = type == null ? null : ResultForm.of(type, settings.returnsCopy(), json);
         String problem = type == null ? null : findUnreadable(settings.method, ResolvableType.forType(type));
         if (problem != null) throw new IllegalStateException(problem);
-        Runner alone = withForm(settings, form, advice);
+        Runner alone = withForm(settings, targetClass, form, advice);
         boolean requiresNew = advice != null && advice.requiresNew();
         // In a test on H2, the store in memory stands in for the database's locks.
         if (settings.hasTransactionLock() && alone instanceof GuardedRunner) {
@@ -86,15 +93,21 @@ final class Runners {
         return ResolvableType.forClassWithGenerics(raw, arguments).getType();
     }
 
-    private Runner withForm(Settings settings, ResultForm<?> form, TransactionAdvice advice) {
+    private Runner withForm(Settings settings, Class<?> targetClass, ResultForm<?> form, TransactionAdvice advice) {
         if (advice == null) return new PlainRunner(store, locks, settings, form);
         PlatformTransactionManager manager = advice.manager();
         if (databases.isInMemory(manager)) {
             LOG.info(Methods.nameOf(settings.method) + " runs without a guard, since H2 and the store are in memory");
             return new InMemoryRunner(store, locks, settings, form, manager, advice.attribute());
         }
-        BooleanSupplier hasStore = () -> owner == null || owner.isRequired();
-        return new GuardedRunner(databases.transactionsOf(manager), settings, form, advice, hasGuards, hasStore);
+        List<Option> options = new ArrayList<>();
+        if (!hasGuards) options.add(SpringLocks.unguarded());
+        boolean hasLevel = advice.attribute().getIsolationLevel() != TransactionDefinition.ISOLATION_DEFAULT;
+        if (!hasLevel && Nesting.wantsReadCommitted(settings.method, targetClass, beans)) {
+            options.add(SpringLocks.locksAgain());
+        }
+        Supplier<SpringLocks> ofStore = () -> owner == null || owner.isRequired() ? locks : null;
+        return new GuardedRunner(databases.transactionsOf(manager), settings, form, advice, options, ofStore);
     }
 
     /** Returns why no result can be stored, or null. A type argument may have no value, so it only warns. */

@@ -92,6 +92,10 @@ final class Settings {
                 || (once != null && !once.maxHold().isEmpty());
     }
 
+    boolean hasKeep() {
+        return !once.keep().isEmpty();
+    }
+
     boolean keepsForever() {
         return keepsForever;
     }
