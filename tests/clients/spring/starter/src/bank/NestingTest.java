@@ -6,6 +6,8 @@ import static bank.Support.await;
 import static bank.Support.inBackground;
 import static bank.Support.inCrowd;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import com.zaxxer.hikari.HikariDataSource;
@@ -26,8 +28,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.mybatis.spring.SqlSessionFactoryBean;
+import org.mybatis.spring.mapper.MapperFactoryBean;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+import org.springframework.context.annotation.Bean;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.transaction.annotation.Isolation;
 import org.springframework.transaction.annotation.Transactional;
@@ -115,6 +120,34 @@ class NestingTest {
         }
     }
 
+    interface Rooms {
+        int lockFree();
+    }
+
+    static class Desk {
+        @Autowired
+        Wallets wallets;
+
+        @Autowired
+        Rooms rooms;
+
+        @Bean
+        static MapperFactoryBean<Rooms> rooms() throws Exception {
+            SqlSessionFactoryBean sessions = new SqlSessionFactoryBean();
+            sessions.setDataSource(POOL);
+            MapperFactoryBean<Rooms> mapper = new MapperFactoryBean<>(Rooms.class);
+            mapper.setSqlSessionFactory(sessions.getObject());
+            return mapper;
+        }
+
+        @TransactionLock(key = "'desk'")
+        public boolean seesCommitsWithMapper(boolean books) throws Exception {
+            wallets.credit(SHOP);
+            if (books) rooms.lockFree();
+            return seesCommits();
+        }
+    }
+
     private static int balance(int id) {
         return JDBC.queryForObject("SELECT balance FROM wallet WHERE id = ?", Integer.class, id);
     }
@@ -168,13 +201,14 @@ class NestingTest {
     @Test
     void noOtherTransactionLosesItsLevel() {
         assumeFalse(Support.isPostgresql());
-        application.run(context -> {
+        application.withUserConfiguration(Desk.class).run(context -> {
+            assertFalse(context.getBean(Desk.class).seesCommitsWithMapper(false));
             Transfers transfers = context.getBean(Transfers.class);
-            assertEquals(true, transfers.seesCommitsWithLock());
-            assertEquals(false, context.getBean(Teller.class).withoutLock(NestingTest::seesCommits));
-            assertEquals(false, transfers.seesCommitsAlone());
-            assertEquals(false, transfers.seesCommitsAtOwnLevel());
-            assertEquals(false, transfers.seesCommitsWithRange(5));
+            assertTrue(transfers.seesCommitsWithLock());
+            assertFalse(context.getBean(Teller.class).withoutLock(NestingTest::seesCommits));
+            assertFalse(transfers.seesCommitsAlone());
+            assertFalse(transfers.seesCommitsAtOwnLevel());
+            assertFalse(transfers.seesCommitsWithRange(5));
         });
     }
 

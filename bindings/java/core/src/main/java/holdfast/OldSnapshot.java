@@ -32,8 +32,8 @@ record OldSnapshot(Grant grant) implements TransactionSynchronization {
     }
 
     /**
-     * Lets a new transaction of MySQL run at READ COMMITTED in place of REPEATABLE READ, so that it can lock again after
-     * a read. The session keeps its level. A binary log of statements allows no lower one.
+     * Lets a new transaction of MySQL run at READ COMMITTED in place of REPEATABLE READ, so that it can lock again
+     * after a read. The session keeps its level. A binary log of statements allows no lower one.
      */
     static void prevent(Connection connection) {
         if (!isAtMysqlsDefault(connection) || Shards.wraps(connection)) return;
