@@ -38,6 +38,7 @@ add_executable(holdfast_cli
   bench/support.c
   bench/uncontended.c
   common/deadlock.c
+  common/container.c
   common/duration.c
   common/exit.c
   common/exposition.c

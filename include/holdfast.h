@@ -227,11 +227,11 @@ typedef struct hf_client_options {
 
 /*
  * Opens a client of the store at `url`. The schemes that this build knows are in hf_schemes(). NULL or "" stands for
- * $HOLDFAST_STORE, or else for the URL in the store file, or else for the embedded store in the user's state directory.
+ * $HOLDFAST_STORE, or else for the URL in the store file, or else it fails. "sqlite:" is the user's local file.
  *
- * Returns HF_OK; HF_EINVALID (a bad URL, an unknown scheme or option), HF_EUNSUPPORTED (a scheme that this build leaves
- * out), HF_EUNREACHABLE, HF_ENOQUORUM (too few servers of a majority answer), HF_EREFUSED, HF_EEXHAUSTED. *client is
- * NULL unless HF_OK.
+ * Returns HF_OK; HF_EINVALID (no URL, a bad one, an unknown scheme or option), HF_EUNSUPPORTED (a scheme that this
+ * build leaves out), HF_EUNREACHABLE, HF_ENOQUORUM (too few servers of a majority answer), HF_EREFUSED, HF_EEXHAUSTED.
+ * *client is NULL unless HF_OK.
  */
 HF_API int hf_open(hf_client **client, const char *url, const hf_client_options *options, hf_error *err);
 
@@ -566,7 +566,7 @@ HF_API int hf_acquire_stoppable_start(hf_lock *lock, int64_t wait_ms, const hf_s
 
 typedef struct hf_once_options {
     uint32_t    size;        /* set by HF_ONCE_OPTIONS */
-    int64_t     keep_ms;     /* how long the store remembers the outcome; 0: a day. 100 ms to 366 days */
+    int64_t     keep_ms;     /* how long the store remembers the outcome: 100 ms to 366 days; 0 needs `every` */
     int64_t     tries;       /* the most grants without a success; 0: no bound */
     const void *request;     /* binds the name to these bytes, of which the store keeps a digest; may be NULL */
     size_t      request_len; /* in bytes; 0: the request ends with NUL */
@@ -586,7 +586,8 @@ typedef struct hf_once_options {
 
 /*
  * Creates a handle for work that is to be done once. It is a mutex, owned by the handle, whose name can carry a mark.
- * `once` and `options` may be NULL. Returns what hf_mutex() returns. An acquire has three more outcomes:
+ * `once` needs keep_ms or `every`, and `options` may be NULL. Returns what hf_mutex() returns. An acquire has three
+ * more outcomes:
  *
  * HF_OK        do the work. Then call hf_complete(), or hf_release() if it failed, so that the next caller tries.
  * HF_DONE      the work is done. err->holder says by whom and when, and hf_result() gives the result.

@@ -73,7 +73,7 @@ struct options {
 };
 
 struct once_options {
-    milliseconds               keep{};
+    milliseconds               keep{}; // how long the work stays done; needed unless there is `every`
     std::int64_t               tries{};
     std::optional<std::string> request{};
     std::string                every{}, zone{};
@@ -268,7 +268,7 @@ class holder
 class client
 {
   public:
-    // An empty URL stands for $HOLDFAST_STORE, or else the store file, or else the embedded store.
+    // An empty URL stands for $HOLDFAST_STORE, or else the store file. Without either, it throws.
     explicit client(const std::string &url = {}, const client_options &settings = {})
     {
         hf_client               *native = nullptr;

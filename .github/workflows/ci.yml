@@ -105,7 +105,7 @@ jobs:
         with:
           name: agents
       - run: install holdfast-*-macos-aarch64 holdfast
-      - run: ./holdfast self-test
+      - run: ./holdfast self-test sqlite:locks.db
       - name: Start Redis
         run: |
           brew install redis

@@ -45,7 +45,7 @@ def check_names(holdfast: str, count: int) -> None:
 def measure(holdfast: str, url: str, marks: int) -> None:
     os.environ["HOLDFAST_STORE"] = url
     store = store_at(url)
-    subprocess.run([holdfast, "once", TEMPLATE, "true"], check=True)
+    subprocess.run([holdfast, "once", "--keep=1d", TEMPLATE, "true"], check=True)
     store.copy_template(range(FEW))
     size, few = store.size(), measure_views(holdfast)
     store.copy_template(range(FEW, marks))

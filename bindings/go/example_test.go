@@ -15,7 +15,7 @@ import (
 
 func Example() {
 	ctx := context.Background()
-	store, err := Open(ctx, "memory:") // in production: Open(ctx, url, RequireShared())
+	store, err := Open(ctx, "memory:") // in production: the URL of a server
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -137,7 +137,7 @@ func ExampleStore_Shutdown() {
 			time.Sleep(100 * time.Millisecond)
 			fmt.Println("the job has finished")
 			return nil, nil
-		})
+		}, Keep(time.Hour))
 		if err != nil {
 			log.Fatal(err)
 		}

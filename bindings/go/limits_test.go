@@ -15,17 +15,17 @@ func TestARequestMayHaveAnySize(t *testing.T) {
 	s := openAt(t, "memory:")
 	body, runs := bytes.Repeat([]byte("x"), 5e6), 0
 	work := func(context.Context, *Grant) ([]byte, error) { runs++; return nil, nil }
-	must(s.Once(ctx, "hook", work, Request(body)))
-	must(s.Once(ctx, "hook", work, Request(body)))
-	expect(t, errOf(s.Once(ctx, "hook", work, Request(body[1:]))), ErrMismatch)
+	must(s.Once(ctx, "hook", work, Request(body), Keep(time.Hour)))
+	must(s.Once(ctx, "hook", work, Request(body), Keep(time.Hour)))
+	expect(t, errOf(s.Once(ctx, "hook", work, Request(body[1:]), Keep(time.Hour))), ErrMismatch)
 	if runs != 1 {
 		t.Fatalf("the work has run %d times", runs)
 	}
 
 	isDigest := func(feature string) bool { return feature == "request_sha256" }
 	s.agent.greeting.Features = slices.DeleteFunc(s.agent.greeting.Features, isDigest)
-	expect(t, errOf(s.Once(ctx, "old agent", work, Request(body))), ErrAgent)
-	must(s.Once(ctx, "old agent", work))
+	expect(t, errOf(s.Once(ctx, "old agent", work, Request(body), Keep(time.Hour))), ErrAgent)
+	must(s.Once(ctx, "old agent", work, Keep(time.Hour)))
 }
 
 func TestOversizeNamesAreRefusedBeforeTheStoreIsAsked(t *testing.T) {

@@ -59,7 +59,7 @@ func TestALossDoesNotPassForAShutdown(t *testing.T) {
 		}
 		_, errOfOnce := s.Once(ctx, "a", func(ctx context.Context, g *Grant) ([]byte, error) {
 			return nil, work(ctx, g)
-		})
+		}, Keep(time.Hour))
 		for _, err := range []error{errOfOnce, s.WithLock(ctx, "b", work)} {
 			expect(err, ErrLost)
 			if errors.Is(err, context.Canceled) || errors.Is(err, broken) != (outcome == broken) {
@@ -80,14 +80,15 @@ func TestWorkWhoseContextHasEnded(t *testing.T) {
 		"stops silently":      {nil, context.Canceled, []Option{Interruptible()}, "second"},
 		"finishes":            {nil, nil, nil, "first"},
 	} {
+		options := append(c.options, Keep(time.Hour))
 		interrupted, interrupt := context.WithCancel(ctx)
 		_, err := s.Once(interrupted, name, func(context.Context, *Grant) ([]byte, error) {
 			interrupt()
 			return []byte("first"), c.returned
-		}, c.options...)
+		}, options...)
 		interrupt()
 		expect(err, c.want)
-		if got := string(must(s.Once(ctx, name, returning("second"), c.options...))); got != c.result {
+		if got := string(must(s.Once(ctx, name, returning("second"), options...))); got != c.result {
 			t.Errorf("after work that %s, the result is %q", name, got)
 		}
 	}

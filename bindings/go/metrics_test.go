@@ -56,8 +56,8 @@ func TestMetricsCountEachOutcomeOfAnAcquire(t *testing.T) {
 	expect(waiter(), context.Canceled)
 	expect(grant.Unlock(), nil)
 	expect(grant.Unlock(), nil)
-	must(s.Once(ctx, "job", returning("")))
-	must(s.Once(ctx, "job", returning("")))
+	must(s.Once(ctx, "job", returning(""), Keep(time.Hour)))
+	must(s.Once(ctx, "job", returning(""), Keep(time.Hour)))
 	expectFigures(t, s.Metrics(), figures{
 		"acquires_total acquired": 2, "acquires_total busy": 2, "acquires_total cancelled": 1,
 		"acquires_total failed": 1, "held": 0, "waiting": 0, "released_total": 2, "lost_total": 0,

@@ -26,8 +26,9 @@ const markPatience = 30 * time.Second
 // work may run again. The work also runs again if the program dies just before the mark is written. [Transact] with a
 // [Key] has no such gap.
 //
-// The options are those of [Store.Lock], and [Keep], [Request], [Tries], [Interruptible], [Every], [Zone], [Offset] and
-// [Period]. Beside the errors of Lock, Once can return [ErrMismatch] and [ErrGaveUp].
+// Once needs [Keep] or [Every], and returns [ErrInvalid] if it has neither. The other options are those of
+// [Store.Lock], and [Request], [Tries], [Interruptible], [Zone], [Offset] and [Period]. Beside the errors of Lock, Once
+// can return [ErrMismatch] and [ErrGaveUp].
 func (s *Store) Once(ctx context.Context, name string, work func(context.Context, *Grant) ([]byte, error),
 	options ...Option) ([]byte, error) {
 	req := newRequest("once", []string{name}, options)

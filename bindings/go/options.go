@@ -89,8 +89,7 @@ func pointer[T any](value T) *T { return &value }
 func Watchdog(d time.Duration) Option { return func(r *request) { r.Watchdog = millis(d) } }
 
 // RequireShared makes [Open] fail with [ErrUnsupported] if the store excludes no other machine, as with SQLite and
-// "memory:". Use it in production, so that a missing $HOLDFAST_STORE does not give each machine its own locks. With
-// [Lazy], each call that uses such a store fails in place of Open.
+// "memory:". With [Lazy], each call that uses such a store fails in place of Open.
 func RequireShared() Option { return func(r *request) { r.RequireShared = true } }
 
 // Lazy is an option of [Open] that lets a service start while its store is down. The store then starts its agent and
@@ -155,8 +154,8 @@ func Note(text string) Option { return func(r *request) { r.Note = text } }
 func Weight(permits int) Option { return func(r *request) { r.Weight = &permits } }
 
 // Keep sets how long work stays done, for [Store.Once], [OnceIn], and [Transact] with a [Key]. After this time, a call
-// runs the work again. The least is 100 ms. By default, a database keeps a mark for ever. [Store.Once] keeps one for a
-// day, and for at most 366 days. With [Every], a mark outlasts its period, and Keep can only make it last longer.
+// runs the work again. The least is 100 ms. By default, a database keeps a mark for ever. [Store.Once] needs Keep, of
+// at most 366 days, or [Every]. With Every, a mark outlasts its period, and Keep can only make it last longer.
 func Keep(d time.Duration) Option { return func(r *request) { r.Keep, r.hasKeep = millis(d), true } }
 
 // KeepForever is a [Keep] without an end, for a mark in a database: that of [OnceIn], or of [Transact] with a [Key].

@@ -137,8 +137,8 @@ func TestOnceWaitsOutAnOutageForItsMark(t *testing.T) {
 	must(s.Once(ctx, "job", func(context.Context, *Grant) ([]byte, error) {
 		server.cutFor(3 * time.Second)
 		return []byte("first"), nil
-	}))
-	if got := string(must(s.Once(ctx, "job", returning("second")))); got != "first" {
+	}, Keep(time.Hour)))
+	if got := string(must(s.Once(ctx, "job", returning("second"), Keep(time.Hour)))); got != "first" {
 		t.Fatalf("got the result %q", got)
 	}
 }

@@ -39,13 +39,13 @@ func TestShutdownWithdrawsWaitsAndLetsWorkFinish(t *testing.T) {
 		expect(t, waiter(), ErrClosed)
 		expect(t, errOf(s.Lock(ctx, "new")), ErrClosed)
 		return []byte("first"), ctx.Err()
-	}))
+	}, Keep(time.Hour)))
 	expect(t, shutdown(), nil)
 	expectReaped(t, s)
 	if claims := claimsOn(other, "busy"); claims != [2]int{1, 0} {
 		t.Fatalf("the name has the holders and waiters %v", claims)
 	}
-	if got := string(must(other.Once(ctx, "job", returning("second"), Wait(0)))); got != "first" {
+	if got := string(must(other.Once(ctx, "job", returning("second"), Wait(0), Keep(time.Hour)))); got != "first" {
 		t.Fatalf("got the result %q", got)
 	}
 	expect(t, s.Shutdown(ctx), nil)
@@ -64,7 +64,7 @@ func TestShutdownNeverReleasesTheLockOfRunningWork(t *testing.T) {
 		receive(t, ctx.Done())
 		expect(t, errOf(other.Lock(context.Background(), "slow", Wait(300*time.Millisecond))), ErrBusy)
 		return nil, nil
-	})
+	}, Keep(time.Hour))
 	expect(t, err, ErrLost)
 }
 

@@ -28,11 +28,11 @@ type Store struct {
 }
 
 // Open starts the agent, and connects to the store at url, such as "redis://localhost" or "postgresql://app@db/shop".
-// An empty url means $HOLDFAST_STORE, or else the URL in /etc/holdfast/store, or else a local file, which excludes no
-// other machine. The context limits only this call. End the store with [Store.Shutdown] or [Store.Close].
+// An empty url means $HOLDFAST_STORE, or else the URL in /etc/holdfast/store. On one machine, "sqlite:" names the
+// user's local file. The context limits only this call. End the store with [Store.Shutdown] or [Store.Close].
 //
 // The options are [RequireShared], [Lazy] and [Watchdog]. The usual errors are [ErrAgent] if the command holdfast is
-// missing or too old, [ErrInvalid] for a wrong URL, [ErrUnreachable], and [ErrRefused] for a wrong password.
+// missing or too old, [ErrInvalid] for a missing or wrong URL, [ErrUnreachable], and [ErrRefused] for a wrong password.
 func Open(ctx context.Context, url string, options ...Option) (*Store, error) {
 	if ctx.Err() != nil {
 		return nil, ctx.Err()

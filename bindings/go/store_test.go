@@ -72,14 +72,15 @@ func TestOnce(t *testing.T) {
 	broken := errors.New("broken")
 	fails := func(context.Context, *Grant) ([]byte, error) { return nil, broken }
 	labels := func(_ context.Context, g *Grant) ([]byte, error) { return []byte(g.Period()), nil }
-	expect(errOf(s.Once(ctx, "a", fails, Tries(1))), broken)
-	expect(errOf(s.Once(ctx, "a", fails, Tries(1))), ErrGaveUp)
+	expect(errOf(s.Once(ctx, "a", fails)), ErrInvalid)
+	expect(errOf(s.Once(ctx, "a", fails, Tries(1), Keep(time.Hour))), broken)
+	expect(errOf(s.Once(ctx, "a", fails, Tries(1), Keep(time.Hour))), ErrGaveUp)
 	day := []Option{Every("day"), Zone("UTC"), Offset(time.Hour), Period("2020-02-29"), Keep(time.Hour)}
 	must(s.Once(ctx, "b", labels, day...))
 	if got := string(must(s.Once(ctx, "b", fails, day...))); got != "2020-02-29" {
 		t.Fatalf("got the result %q", got)
 	}
 	cutShort := func(ctx context.Context, _ *Grant) ([]byte, error) { <-ctx.Done(); return nil, nil }
-	expect(errOf(s.Once(ctx, "c", cutShort, Lease(time.Second))), ErrLost)
-	expect(errOf(s.Once(ctx, "c", fails)), broken)
+	expect(errOf(s.Once(ctx, "c", cutShort, Lease(time.Second), Keep(time.Hour))), ErrLost)
+	expect(errOf(s.Once(ctx, "c", fails, Keep(time.Hour))), broken)
 }

@@ -220,7 +220,7 @@ int admin_main(const struct admin_command *command, int argc, char **argv)
     if (code < 0 && command->check != NULL)
         code = command->check(&options);
     if (code < 0)
-        code = store_choose(&options.store);
+        code = store_choose(&options.store, command->need);
     if (code < 0)
         code = open_store(&client, &options);
     secret_free(options.store);

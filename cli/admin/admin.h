@@ -8,6 +8,7 @@
 #include <holdfast.h>
 
 #include "common/exit.h"
+#include "common/store.h"
 
 struct admin_options {
     const char       *subcommand;
@@ -55,6 +56,7 @@ struct admin_command {
     void (*help)(void);
     int (*check)(struct admin_options *options); /* returns -1 to continue, or an exit code; may be NULL */
     int (*run)(hf_client *client, const struct admin_options *options);
+    enum store_need need;
 };
 
 /* Parses and checks the command line, opens the store and runs the subcommand. Returns the exit code. */

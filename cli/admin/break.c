@@ -202,5 +202,5 @@ static int check(struct admin_options *options)
 
 int break_main(int argc, char **argv)
 {
-    return admin_main(&(struct admin_command){"cyp", help_break, check, break_lock}, argc, argv);
+    return admin_main(&(struct admin_command){"cyp", help_break, check, break_lock, STORE_OR_LOCAL}, argc, argv);
 }

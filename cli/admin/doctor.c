@@ -112,6 +112,19 @@ static void add_loopback(const char *origin, const char *url, struct report *rep
     add_row(report, "note", strdup("origin"), cell_text(text, strlen(text), report->options->json), NULL);
 }
 
+static void describe_unnamed(hf_finding *finding, const struct admin_options *options)
+{
+    struct store_origin origin = store_origin();
+    bool                is_refused = *origin.mistake != '\0';
+
+    finding->severity = is_refused ? HF_DANGER : HF_NOTABLE;
+    snprintf(finding->text, sizeof(finding->text),
+             "no store is named, %s%.90s; name your server, or sqlite: for one machine, in HOLDFAST_STORE%s",
+             is_refused ? "so no lock can be taken, since "
+                        : "so only 'holdfast run' can lock, and only on this machine",
+             origin.mistake, options->guards != NULL ? ", or pass --no-store if you use none" : "");
+}
+
 static void add_origin(const hf_client *client, struct report *report)
 {
     const char *origin = store_origin().name, *url = hf_client_url(client);
@@ -119,10 +132,7 @@ static void add_origin(const hf_client *client, struct report *report)
     hf_finding  finding = {HF_NOTABLE, "origin", ""};
 
     if (origin == NULL) {
-        snprintf(finding.text, sizeof(finding.text),
-                 "neither --store, HOLDFAST_STORE nor /etc/holdfast/store names a store, so this user's local default "
-                 "applies, which excludes no other machine; name your server there%s",
-                 report->options->guards != NULL ? ", or pass --no-store if you use none" : "");
+        describe_unnamed(&finding, report->options);
     } else if (is_local && report->options->production) {
         snprintf(finding.text, sizeof(finding.text),
                  "%s names a store that excludes no other machine: %.180s; name your server there", origin, url);
@@ -151,8 +161,6 @@ static int print_findings(struct report *report, int status, const hf_error *err
 static int check_store(hf_client *client, struct report *report, hf_error *err)
 {
     report->part = "store";
-    if (store_origin().empty_variable)
-        add(&(hf_finding){HF_DANGER, "environment", STORE_EMPTY_TEXT}, report);
     int status = hf_check(client, add, report, err);
     if (status == HF_OK || report->found > 0)
         add_origin(client, report);
@@ -220,5 +228,5 @@ static int check(struct admin_options *options)
 
 int doctor_main(int argc, char **argv)
 {
-    return admin_main(&(struct admin_command){"jdGPNA", help_doctor, check, doctor}, argc, argv);
+    return admin_main(&(struct admin_command){"jdGPNA", help_doctor, check, doctor, STORE_ANY}, argc, argv);
 }

@@ -52,5 +52,5 @@ static int check(struct admin_options *options)
 
 int forget_main(int argc, char **argv)
 {
-    return admin_main(&(struct admin_command){"", help_forget, check, forget}, argc, argv);
+    return admin_main(&(struct admin_command){"", help_forget, check, forget, STORE_NAMED}, argc, argv);
 }

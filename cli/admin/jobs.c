@@ -271,11 +271,11 @@ static int forget(hf_client *client, const char *job)
 /* A store without marks would list no jobs, but it refuses the handle and says why. */
 static int jobs(hf_client *client, const struct admin_options *options)
 {
-    const hf_once_options *schedule =
-        HF_ONCE_OPTIONS(.every = options->every, .zone = options->zone, .offset_ms = options->offset_ms);
-    hf_lock *job;
-    hf_error err;
-    int      status = hf_once(&job, client, options->operand != NULL ? options->operand : "*", schedule, NULL, &err);
+    const hf_once_options *schedule = HF_ONCE_OPTIONS(.keep_ms = HF_LEASE_MIN_MS, .every = options->every,
+                                                      .zone = options->zone, .offset_ms = options->offset_ms);
+    hf_lock               *job;
+    hf_error               err;
+    int status = hf_once(&job, client, options->operand != NULL ? options->operand : "*", schedule, NULL, &err);
 
     if (status == HF_OK && options->expect)
         status = hf_once_expect(job, &err);
@@ -304,5 +304,5 @@ static int check(struct admin_options *options)
 
 int jobs_main(int argc, char **argv)
 {
-    return admin_main(&(struct admin_command){"jCxgezou", help_jobs, check, jobs}, argc, argv);
+    return admin_main(&(struct admin_command){"jCxgezou", help_jobs, check, jobs, STORE_NAMED}, argc, argv);
 }

@@ -261,5 +261,5 @@ static int check(struct admin_options *options)
 
 int ls_main(int argc, char **argv)
 {
-    return admin_main(&(struct admin_command){"jn0mM", help_ls, check, ls}, argc, argv);
+    return admin_main(&(struct admin_command){"jn0mM", help_ls, check, ls, STORE_OR_LOCAL}, argc, argv);
 }

@@ -325,5 +325,5 @@ static int check(struct admin_options *options)
 
 int show_main(int argc, char **argv)
 {
-    return admin_main(&(struct admin_command){"jF", help_show, check, show}, argc, argv);
+    return admin_main(&(struct admin_command){"jF", help_show, check, show, STORE_OR_LOCAL}, argc, argv);
 }

@@ -114,10 +114,10 @@ static int unlock(hf_client *client, const struct admin_options *options)
 
 int renew_main(int argc, char **argv)
 {
-    return admin_main(&(struct admin_command){"lfswE", help_renew, read_token, renew}, argc, argv);
+    return admin_main(&(struct admin_command){"lfswE", help_renew, read_token, renew, STORE_NAMED}, argc, argv);
 }
 
 int unlock_main(int argc, char **argv)
 {
-    return admin_main(&(struct admin_command){"wE", help_unlock, check_unlock, unlock}, argc, argv);
+    return admin_main(&(struct admin_command){"wE", help_unlock, check_unlock, unlock, STORE_NAMED}, argc, argv);
 }

@@ -390,7 +390,7 @@ int bench_main(int argc, char **argv)
 
     bench.threads = plan.threads;
     if (code < 0)
-        code = store_choose(&plan.url);
+        code = store_choose(&plan.url, STORE_OR_LOCAL);
     if (code < 0 && (!prepare(&bench) || !bench_partner_start(&bench, plan.url, plan.timeout_ms))) {
         log_message("cannot start the second benchmark process: %s", strerror(errno));
         code = CODE_SYSTEM;

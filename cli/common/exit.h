@@ -24,7 +24,7 @@ enum {
     CODE_DANGER = 78,   /* doctor: a finding endangers locks */
     CODE_LOST = 79,     /* the lock was lost or has expired */
     CODE_GAVE_UP = 80,  /* once, wait: all tries have failed */
-    CODE_CUT = 81,      /* once: the work is done, but its result is cut or its output was lost */
+    CODE_CUT = 81,      /* once: the work is done, but its result is cut or missing, or its output was lost */
     CODE_OVERDUE = 82,  /* jobs --check: a job is late, overdue, given up or unknown */
     CODE_CANNOT_RUN = 126,
     CODE_NOT_FOUND = 127,

@@ -7,7 +7,7 @@
 #include "common/companion.h"
 #include "common/mark.h"
 
-#define MARGIN_MS (3 * INT64_C(86400000)) /* covers the default keep_ms, and the grace of a period */
+#define MARGIN_MS (3 * INT64_C(86400000)) /* covers the grace of a period */
 
 void full_result_mark_whole(hf_client *client, const char *name, int64_t pid, int64_t keep_ms)
 {

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * A full result has HF_RESULT_MAX bytes. The command of every release cuts longer output to that length, and a mark has
- * no flag for it. So a full result counts as cut, unless a companion's mark says that it is whole.
+ * no flag for it. So a full result counts as cut, unless a companion's mark says that it is whole. For --result,
+ * an empty result likewise counts as missing, unless a companion's mark says that the output was empty.
  */
 #ifndef CLI_FULL_RESULT_H
 #define CLI_FULL_RESULT_H
@@ -11,7 +12,7 @@
 /* In these functions, `name` is that of the work's mark: the handle's name, or its period's. `pid` is the process id
  * under which the store lists the client. */
 
-/* Says that the full result which this process is about to store is whole, for at least keep_ms. After a failure, the
+/* Says that the result which this process is about to store is whole, for at least keep_ms. After a failure, the
  * result only counts as cut. */
 void full_result_mark_whole(hf_client *client, const char *name, int64_t pid, int64_t keep_ms);
 

@@ -14,7 +14,7 @@ static void put(const char *text)
 void help_store(void)
 {
     printf("The store URL comes from --store, $HOLDFAST_STORE, the file $HOLDFAST_STORE_FILE or /etc/holdfast/store.\n"
-           "The default is a per-user file (sqlite:).\n"
+           "sqlite: is this user's local file. Outside a container, a plain 'holdfast run' uses it by default.\n"
            "Schemes (those in brackets are not in this build): %s\n",
            hf_schemes());
 }
@@ -126,8 +126,8 @@ void help_run(void)
 
 void help_once(void)
 {
-    put("Usage: holdfast once [options] NAME [--] COMMAND [argument...]\n"
-        "       holdfast once [options] NAME -c 'SHELL COMMAND'\n"
+    put("Usage: holdfast once --every PERIOD|--keep TIME [options] NAME [--] COMMAND [argument...]\n"
+        "       holdfast once --every PERIOD|--keep TIME [options] NAME -c 'SHELL COMMAND'\n"
         "\n"
         "Runs COMMAND under the lock NAME, and marks NAME done if COMMAND exits with 0. Callers that waited or come\n"
         "later then exit with 0 without running it. If COMMAND fails or loses the lock, the next caller runs it.\n"
@@ -140,9 +140,9 @@ void help_once(void)
         "      --period LABEL      run or make up this period, as HOLDFAST_PERIOD names it (default: the current one)\n"
         "      --after OTHER       first wait until the work OTHER is done; repeat the option for each work\n"
         "      --force             forget the mark first, so that work which is done or given up runs again\n"
-        "      --keep TIME         how long the store remembers the outcome, from COMMAND's end (default: 1d)\n"
-        "      --result            if NAME is done, print the standard output of the run that did it (up to 64 KiB)\n"
-        "      --no-result         keep COMMAND's output out of the store, and let it write directly to a terminal\n"
+        "      --keep TIME         how long the store remembers the outcome, from COMMAND's end; needed without "
+        "--every\n"
+        "      --result            store COMMAND's standard output (up to 64 KiB), or print it if NAME is done\n"
         "      --request-file FILE bind NAME to the contents of FILE (-: standard input)\n"
         "      --request-text TEXT bind NAME to TEXT\n"
         "      --tries N           give up after N failures, until --keep is over or 'holdfast forget' is run\n");
@@ -152,11 +152,10 @@ void help_once(void)
     put_variables();
     put_command_codes();
     put("Exit codes if NAME has a mark:\n"
-        "  0    already done; it says by whom and when on a terminal, with --verbose,\n"
-        "       or if the default --keep applied\n"
+        "  0    already done; it says by whom and when on a terminal, or with --verbose\n"
         "  65   NAME is bound to another request\n"
         "  80   all tries have failed, of NAME or of a work of --after\n"
-        "  81   already done, but that run lost output, or the output of --result is cut\n"
+        "  81   already done, but that run lost output, or the output for --result is cut or was not stored\n"
         "\n");
     help_store();
 }

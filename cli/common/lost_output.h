@@ -5,7 +5,8 @@
 
 #include <holdfast.h>
 
-#define LOST_OUTPUT_REMEDY "print its first 64 KiB with 'holdfast once --result', or run the job again with --force"
+#define LOST_OUTPUT_REMEDY                                                                                             \
+    "run the job again with --force, or print its first 64 KiB with --result if it ran with that option"
 
 bool lost_output(const hf_holder *writer);
 

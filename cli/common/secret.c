@@ -254,12 +254,11 @@ static const char *next_separator(char *url)
 
 char *secret_append_parameter(char *url, const char *parameter)
 {
-    char       *base = url != NULL && *url != '\0' ? url : (char[]){"sqlite:"};
-    const char *separator = next_separator(base);
-    int         length = (int)bare_length(base);
+    const char *separator = next_separator(url);
+    int         length = (int)bare_length(url);
     char       *with;
 
-    if (asprintf(&with, "%.*s%s%s%s", length, base, separator, parameter, base + length) < 0)
+    if (asprintf(&with, "%.*s%s%s%s", length, url, separator, parameter, url + length) < 0)
         with = NULL;
     secret_free(url);
     return with;

@@ -21,8 +21,7 @@ void secret_wipe_environment(void);
  * from a password variable. */
 bool secret_was_removed(char *url);
 
-/* Returns the URL with a parameter such as "break=polite" appended, or NULL if out of memory. Wipes and frees `url`,
- * which may be NULL for the default store. */
+/* Returns the URL with a parameter such as "break=polite" appended, or NULL if out of memory. Wipes and frees `url`. */
 char *secret_append_parameter(char *url, const char *parameter);
 
 /* Wipes and frees a URL that one of the functions above returned. Accepts NULL. */

@@ -3,10 +3,12 @@
 #include "common/store.h"
 
 #include <getopt.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "common/container.h"
 #include "common/exit.h"
 #include "common/log.h"
 #include "common/secret.h"
@@ -17,8 +19,8 @@
 
 static struct store_origin origin;
 
-/* An empty URL usually comes from an unset shell variable. The library would open the local default store, and
- * machines would not exclude each other. */
+/* An empty URL usually comes from an unset shell variable. Another store in its place would not exclude the other
+ * machines. */
 int store_parse_option(const char *subcommand, char **store)
 {
     if (*optarg == '\0')
@@ -28,18 +30,40 @@ int store_parse_option(const char *subcommand, char **store)
     return *store != NULL ? -1 : CODE_SYSTEM;
 }
 
-static int choose_local_default(void)
+static void find_mistake(void)
 {
-    origin.empty_variable = getenv("HOLDFAST_STORE") != NULL;
-    if (origin.empty_variable)
-        log_message("warning: " STORE_EMPTY_TEXT);
-    else if (getenv("SUDO_USER") != NULL && isatty(STDERR_FILENO))
-        log_message("warning: sudo drops HOLDFAST_STORE, so locks are in a local file and exclude no other user or "
-                    "machine; write the store's URL into /etc/holdfast/store, or give --store (sqlite: for that file)");
-    return -1;
+    const char *sign = container_sign();
+
+    if (getenv("HOLDFAST_STORE") != NULL)
+        snprintf(origin.mistake, sizeof(origin.mistake), "HOLDFAST_STORE is set but empty");
+    else if (sign != NULL)
+        snprintf(origin.mistake, sizeof(origin.mistake), "this is a container (it has %s%s)", *sign == '/' ? "" : "$",
+                 sign);
 }
 
-static int choose_by_file(char **url)
+static int refuse_unnamed(void)
+{
+    log_message("no store is named, and %s; give a server's URL with --store, HOLDFAST_STORE or /etc/holdfast/store. "
+                "If one machine is enough, set HOLDFAST_STORE=sqlite:",
+                *origin.mistake != '\0' ? origin.mistake : "this command needs one");
+    return CODE_USAGE;
+}
+
+static int choose_unnamed(char **url, enum store_need need)
+{
+    char local[] = "sqlite:";
+
+    find_mistake();
+    if (need == STORE_NAMED || (need == STORE_OR_LOCAL && *origin.mistake != '\0'))
+        return refuse_unnamed();
+    if (getenv("SUDO_USER") != NULL && isatty(STDERR_FILENO))
+        log_message("warning: sudo drops HOLDFAST_STORE, so locks are in a local file and exclude no other user or "
+                    "machine; write the store's URL into /etc/holdfast/store, or give --store (sqlite: for that file)");
+    *url = secret_take(local);
+    return *url != NULL ? -1 : log_errno("cannot start");
+}
+
+static int choose_by_file(char **url, enum store_need need)
 {
     char     text[HF_URL_SIZE];
     hf_error err;
@@ -47,13 +71,13 @@ static int choose_by_file(char **url)
     if (hf_read_store_file(text, &origin.name, &err) != HF_OK)
         return log_error(&err);
     if (origin.name == NULL)
-        return choose_local_default();
+        return choose_unnamed(url, need);
     origin.is_file = true;
     *url = secret_take(text);
     return *url != NULL ? -1 : log_errno("cannot start");
 }
 
-int store_choose(char **url)
+int store_choose(char **url, enum store_need need)
 {
     const char *variable = getenv("HOLDFAST_STORE");
 
@@ -63,7 +87,7 @@ int store_choose(char **url)
         return -1;
     }
     if (variable == NULL || *variable == '\0')
-        return choose_by_file(url);
+        return choose_by_file(url, need);
     origin.name = "HOLDFAST_STORE";
     *url = secret_take_environment();
     return *url != NULL ? -1 : log_errno("cannot start");

@@ -10,20 +10,22 @@
 /* Moves getopt's current argument, the value of --store, into *store. Returns -1 to continue, or an exit code. */
 int store_parse_option(const char *subcommand, char **store);
 
-#define STORE_EMPTY_TEXT                                                                                               \
-    "HOLDFAST_STORE is set but empty, so locks are in a local file and exclude no other machine; "                     \
-    "set it to the store's URL, or to sqlite: for that file"
+/* What a subcommand does if no store is named. */
+enum store_need {
+    STORE_OR_LOCAL, /* it uses the user's local file, unless that is surely a mistake */
+    STORE_NAMED,    /* it fails, because it exists for several hosts */
+    STORE_ANY,      /* it uses the local file, and reports a mistake by itself */
+};
 
-/* Chooses the store, and warns of a local default that is probably a mistake. *url is that of --store, or NULL, and
- * stays NULL for the local default. No child inherits the password of $HOLDFAST_STORE afterwards, even with --store.
- * Returns -1 to continue, or an exit code. */
-int store_choose(char **url);
+/* Chooses the store. *url is that of --store, or NULL, and gets the chosen URL. No child inherits the password of
+ * $HOLDFAST_STORE afterwards, even with --store. Returns -1 to continue, or an exit code. */
+int store_choose(char **url, enum store_need need);
 
 /* Where store_choose() has found the URL. */
 struct store_origin {
-    const char *name;           /* "--store", "HOLDFAST_STORE" or the file's; NULL for the local default */
-    bool        is_file;        /* it is the store file */
-    bool        empty_variable; /* the local default stands in for an empty $HOLDFAST_STORE */
+    const char *name;         /* "--store", "HOLDFAST_STORE" or the file's; NULL if no store is named */
+    bool        is_file;      /* it is the store file */
+    char        mistake[128]; /* why the unnamed file is unfit here, or empty */
 };
 
 struct store_origin store_origin(void);
@@ -38,7 +40,7 @@ int64_t store_pipe_wait_ms(int64_t wait_ms);
 int store_log_open_error(const hf_error *err, bool removed);
 
 /* Returns the escaped store URL, or NULL if out of memory. The caller frees it. Messages include the URL because
- * each user has a separate default store. */
+ * each user has a separate local file. */
 char *store_describe(const hf_client *client);
 
 #define STORE_HIDDEN_WAITERS_TEXT "more may wait inside each program; see its metric holdfast_client_waiting"

@@ -130,7 +130,7 @@ _holdfast()
     case $subcommand in
         run) options+=" $waiting $kinds $running --at-least --standby --probe-file" ;;
         once)
-            options+=" $waiting $running --keep --tries --result --no-result --request-file --request-text"
+            options+=" $waiting $running --keep --tries --result --request-file --request-text"
             options+=' --every --zone --offset --period --force --after'
             ;;
         wait)

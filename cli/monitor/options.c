@@ -184,7 +184,7 @@ static int64_t timeout_ms(const struct monitor_options *options)
 int monitor_open(hf_client **client, struct monitor_options *options)
 {
     hf_error err;
-    int      code = store_choose(&options->store);
+    int      code = store_choose(&options->store, STORE_OR_LOCAL);
 
     *client = NULL;
     if (code >= 0)
@@ -193,7 +193,6 @@ int monitor_open(hf_client **client, struct monitor_options *options)
     int  status = hf_open(client, options->store, HF_CLIENT_OPTIONS(.server_timeout_ms = timeout_ms(options)), &err);
 
     secret_wipe_environment();
-    if (options->store != NULL)
-        secret_remove(options->store);
+    secret_remove(options->store);
     return status == HF_OK ? -1 : store_log_open_error(&err, removed);
 }

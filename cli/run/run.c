@@ -68,7 +68,7 @@ static int start_helpers(struct run *run)
         return log_errno("cannot start the process for --on-end");
     if ((options->mode == MODE_ONCE || run->terminal.fd >= 0) && !witness_start(&plan->witness, &run->signals))
         return log_errno("cannot start the witness process");
-    if (options->mode == MODE_ONCE && !options->no_result && (plan->output = relay_start(&run->relay)) < 0)
+    if (result_needs_relay(options) && (plan->output = relay_start(&run->relay)) < 0)
         return log_errno("cannot start the relay process");
     if (!guardian_start(&run->guardian, plan))
         code = log_errno("cannot start the guardian process");

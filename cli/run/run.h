@@ -95,6 +95,9 @@ bool periodic_is_too_late(const struct run *run);
 /* periodic.c: tells the job's history how the command has ended. */
 void periodic_note_exit(const struct run *run, const struct outcome *outcome);
 
+/* result.c: the relay records the result, and notices lost output. A terminal needs it only for the result. */
+bool result_needs_relay(const struct run_options *options);
+
 /* result.c: returns the length of the result. Work that is done is marked even without its output. */
 size_t result_collect(struct run *run);
 

@@ -80,7 +80,8 @@ static int open_store(struct run *run, struct outcome *outcome)
 {
     hf_error          err;
     hf_client_options options = HF_CLIENT_OPTIONS_INIT;
-    int               code = store_choose(&run->options.store);
+    bool              is_plain = run->options.mode == MODE_RUN && !run->options.standby;
+    int               code = store_choose(&run->options.store, is_plain ? STORE_OR_LOCAL : STORE_NAMED);
 
     if (code >= 0)
         return code;

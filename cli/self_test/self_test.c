@@ -13,7 +13,7 @@ static const char usage[] =
     "Usage: holdfast self-test [URL]\n"
     "\n"
     "Checks that locks work on this machine, and prints one line for each check. It takes less than a minute.\n"
-    "It starts and kills some processes of its own. Without URL, it uses the store that your programs get by default.\n"
+    "It starts and kills some processes of its own. Without URL, it uses $HOLDFAST_STORE or the store file.\n"
     "Its locks have new names that begin with holdfast-self-test/, and it touches no others.\n"
     "\n"
     "The exit code is 0 if no check has failed, 69 if the store cannot be opened, and 78 if another check has "

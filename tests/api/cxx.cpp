@@ -112,7 +112,7 @@ static void stops_end_waits(const holdfast::client &a)
 static void work_is_done_once_and_guarded(const holdfast::client &a)
 {
     const std::string    name = "once-" + std::to_string(std::chrono::system_clock::now().time_since_epoch().count());
-    const holdfast::once job(a, name);
+    const holdfast::once job(a, name, {1h});
     std::string          stale;
 
     EXPECT_THROW(HF_EREFUSED, job.run([&](const holdfast::grant &grant) {
@@ -125,12 +125,13 @@ static void work_is_done_once_and_guarded(const holdfast::client &a)
     };
     EXPECT(job.run(work).ran && !job.run(work).ran && job.run(work).result == "receipt");
     EXPECT_THROW(HF_STALE, holdfast::guard_file(name, stale));
+    EXPECT_THROW(HF_EINVALID, holdfast::once(a, name).run(work));
     EXPECT_THROW(HF_EINVALID, holdfast::guard_schema("oracle"));
 }
 
 static void a_null_pointer_is_no_result()
 {
-    const holdfast::once job(holdfast::client("memory:"), "text");
+    const holdfast::once job(holdfast::client("memory:"), "text", {1h});
 
     EXPECT_THROW(HF_EINVALID, job.run([](const holdfast::grant &) -> const char * { return nullptr; }));
     EXPECT(job.run([](const holdfast::grant &) { return std::string_view("1001"); }).result == "1001");
@@ -142,8 +143,8 @@ static void a_mark_outlasts_a_short_outage()
     holdfast::client_options impatient;
     impatient.server_timeout = 1s;
     const holdfast::client store("sqlite:outage.db", impatient);
-    const holdfast::once   job(store, std::to_string(std::chrono::system_clock::now().time_since_epoch().count()));
-    std::future<void>      outage;
+    const holdfast::once job(store, std::to_string(std::chrono::system_clock::now().time_since_epoch().count()), {1h});
+    std::future<void>    outage;
 
     const auto end_outage = [&](sqlite3 *blocker) {
         hf_snapshot seen{};

@@ -351,6 +351,8 @@ static void the_default_url_comes_from_the_environment(void **state)
     setenv("HOLDFAST_STORE", "nosuchstore:", 1);
     open_fails(HF_EINVALID, NULL);
     unsetenv("HOLDFAST_STORE");
+    if (access("/etc/holdfast/store", F_OK) != 0)
+        open_fails(HF_EINVALID, NULL);
 }
 
 static void the_default_url_comes_from_the_store_file(void **state)

@@ -10,7 +10,7 @@
 
 static void do_work(hf_client *client, const char *name, bool succeeds)
 {
-    hf_lock *lock = must_once(client, name, HF_ONCE_OPTIONS(.tries = 1), NULL);
+    hf_lock *lock = must_once(client, name, FOR_A_DAY(.tries = 1), NULL);
 
     must_acquire(lock, WAIT_MS);
     assert_status(HF_OK, succeeds ? hf_complete(lock, NULL, 0, NULL) : hf_release(lock, NULL));

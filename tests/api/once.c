@@ -110,8 +110,8 @@ static void every_waiter_learns_of_the_success(hf_client *a, hf_client *b)
 
 static void a_name_is_bound_to_its_request(hf_client *a, hf_client *b)
 {
-    hf_lock *first = must_once(a, "bound", HF_ONCE_OPTIONS(.request = "pay 5"), NULL);
-    hf_lock *other = must_once(a, "bound", HF_ONCE_OPTIONS(.request = "pay 6"), NULL);
+    hf_lock *first = must_once(a, "bound", FOR_A_DAY(.request = "pay 5"), NULL);
+    hf_lock *other = must_once(a, "bound", FOR_A_DAY(.request = "pay 6"), NULL);
 
     must_acquire(first, WAIT_MS);
     assert_status(HF_MISMATCH, hf_acquire(other, PROMPT_MS, NULL, NULL));
@@ -119,15 +119,15 @@ static void a_name_is_bound_to_its_request(hf_client *a, hf_client *b)
     assert_status(HF_MISMATCH, hf_acquire(other, HF_NOWAIT, NULL, NULL));
     assert_int_equal(hf_result(other, NULL, 0), HF_EINVALID);
     assert_status(HF_MISMATCH, try_once(b, "bound", NULL));
-    assert_status(HF_MISMATCH, try_once(b, "bound", HF_ONCE_OPTIONS(.request = "pay 5", .request_len = 6)));
-    assert_status(HF_DONE, try_once(b, "bound", HF_ONCE_OPTIONS(.request = "pay 50", .request_len = 5)));
+    assert_status(HF_MISMATCH, try_once(b, "bound", FOR_A_DAY(.request = "pay 5", .request_len = 6)));
+    assert_status(HF_DONE, try_once(b, "bound", FOR_A_DAY(.request = "pay 50", .request_len = 5)));
     hf_free(first);
     hf_free(other);
 }
 
 static void tries_run_out_until_the_mark_is_forgotten(hf_client *a, hf_client *b)
 {
-    const hf_once_options *once = HF_ONCE_OPTIONS(.tries = 2);
+    const hf_once_options *once = FOR_A_DAY(.tries = 2);
 
     assert_status(HF_OK, try_once(a, "failing", once));
     assert_status(HF_OK, try_once(b, "failing", once));
@@ -163,7 +163,7 @@ static void marks_are_listed_by_name(hf_client *a, hf_client *b)
     char                     all[8] = "", one[8] = "";
 
     for (size_t i = 0; i < 3; i++)
-        assert_status(HF_OK, try_once(a, names[i], HF_ONCE_OPTIONS(.tries = 1)));
+        assert_status(HF_OK, try_once(a, names[i], FOR_A_DAY(.tries = 1)));
     assert_status(HF_OK, hf_list_marks(b, NULL, collect_two, all, NULL));
     assert_string_equal(all, "Ba");
     assert_status(HF_OK, hf_list_marks(b, "marks/", collect_two, one, NULL));
@@ -206,7 +206,7 @@ static void a_scan_selects_by_prefix_or_name(hf_client *a, hf_client *b)
     hf_lock                 *locks[sizeof names / sizeof names[0]];
 
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        locks[i] = must_once(a, names[i], HF_ONCE_OPTIONS(.tries = 1), NULL);
+        locks[i] = must_once(a, names[i], FOR_A_DAY(.tries = 1), NULL);
         must_acquire(locks[i], WAIT_MS);
     }
     assert_scanned(b, HF_SCAN_OPTIONS(.prefix = "scan/"), "scan/%_ scan/[* scan/{a}b scan/\xff\xff ");
@@ -255,8 +255,10 @@ static void bad_input_keeps_the_grant(hf_client *a, hf_client *b)
     hf_lock          *once = must_once(a, "careful", NULL, NULL), *mutex = must_mutex(b, "careful", NULL), *none;
 
     assert_status(HF_EINVALID, hf_once(&none, a, "n", HF_ONCE_OPTIONS(.keep_ms = 99), NULL, NULL));
-    assert_status(HF_EINVALID, hf_once(&none, a, "n", HF_ONCE_OPTIONS(.tries = -1), NULL, NULL));
-    assert_status(HF_EINVALID, hf_once(&none, a, "n", HF_ONCE_OPTIONS(.request_len = 1), NULL, NULL));
+    assert_status(HF_EINVALID, hf_once(&none, a, "n", NULL, NULL, NULL));
+    assert_status(HF_EINVALID, hf_once(&none, a, "n", HF_ONCE_OPTIONS(.tries = 1), NULL, NULL));
+    assert_status(HF_EINVALID, hf_once(&none, a, "n", FOR_A_DAY(.tries = -1), NULL, NULL));
+    assert_status(HF_EINVALID, hf_once(&none, a, "n", FOR_A_DAY(.request_len = 1), NULL, NULL));
     assert_null(none);
     assert_status(HF_EUNSUPPORTED, hf_all(&none, (hf_lock *[]){mutex, once}, 2, NULL, NULL));
     assert_status(HF_EINVALID, hf_complete(mutex, "", 0, NULL));

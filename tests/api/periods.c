@@ -268,7 +268,7 @@ static void forgetting_a_mark_ends_no_run(hf_client *a, hf_client *b)
 /* The rival tries between the two calls, and has the name only once the forced handle is freed. */
 static void a_force_keeps_the_run_for_its_handle(hf_client *a, hf_client *b)
 {
-    const hf_once_options *one_try = HF_ONCE_OPTIONS(.tries = 1);
+    const hf_once_options *one_try = FOR_A_DAY(.tries = 1);
     hf_lock *pairs[][2] = {{must_job(a, "forced", EARLIER, 1, NULL), must_job(b, "forced", EARLIER, 1, NULL)},
                            {must_once(a, "bounded", one_try, NULL), must_once(b, "bounded", one_try, NULL)},
                            {must_once(a, "unbounded", NULL, NULL), must_once(b, "unbounded", NULL, NULL)}};

@@ -66,7 +66,7 @@ void run_queue_case(void **state)
 int probe_once(hf_client *client, hf_error *err)
 {
     hf_lock *lock;
-    int      status = hf_once(&lock, client, "probe", NULL, NULL, err);
+    int      status = hf_once(&lock, client, "probe", FOR_A_DAY(), NULL, err);
 
     hf_free(lock);
     return status;
@@ -87,7 +87,7 @@ hf_lock *must_once(hf_client *client, const char *name, const hf_once_options *o
     hf_lock *lock;
     hf_error err;
 
-    assert_status_err(HF_OK, hf_once(&lock, client, name, once, options, &err), &err);
+    assert_status_err(HF_OK, hf_once(&lock, client, name, once != NULL ? once : FOR_A_DAY(), options, &err), &err);
     return lock;
 }
 

@@ -157,7 +157,7 @@ static int probe_both(hf_client *client, hf_error *err)
 
 static void another_client_completes_the_work(hf_client *a, hf_client *b)
 {
-    const hf_once_options *once = HF_ONCE_OPTIONS(.request = "v2");
+    const hf_once_options *once = FOR_A_DAY(.request = "v2");
     hf_lock               *late = must_once(a, "migration", once, NULL), *lock;
     hf_error               err;
 

@@ -34,6 +34,10 @@ SHORT_LEASE = ("--watchdog", "4", "--grace", "0.3")
 # A script that runs until the test calls touch("go").
 AWAIT_GO = "until [ -e go ]; do sleep 0.05; done"
 
+# Work without a period must say how long it stays done.
+ONCE = ("once", "--keep=1d")
+DAY_MS = 86_400_000
+
 # A period that is far from its boundaries while the tests run.
 TODAY = ("--every", "day", "--zone", f"{12 - time.gmtime().tm_hour:+03}:00")
 
@@ -132,6 +136,8 @@ class Sandbox:
     def hold(self, name="name", *options, script="sleep 60", subcommand="run", **how):
         """Starts a run, and returns it once it holds the lock and its command is running."""
         flag = uuid.uuid4().hex
+        if subcommand == "once" and not any(word.startswith(("--every", "--keep")) for word in options):
+            options = ("--keep=1d", *options)
         process = self.start(subcommand, *options, name, "-c", f": >{flag}; {script}", **how)
         until(lambda: os.path.exists(self.path(flag)), f"{name} is held")
         return process

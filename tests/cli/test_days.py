@@ -188,7 +188,7 @@ def test_a_forgotten_job_does_not_run_again_and_is_no_input(days):
 def test_an_older_period_that_ends_last(days):
     late = days.at("03-10 23:00").sandbox.start("once", *daily("0"), "--verbose", "--after=gate", "sync", "true")
     assert b"missing" in late.stderr.readline()
-    assert days.at("03-11 01:00").once(*daily("0"), "sync", "true") == days.once("gate", "true") == 0
+    assert days.at("03-11 01:00").once(*daily("0"), "sync", "true") == days.once("--keep=1d", "gate", "true") == 0
     assert days.sandbox.wait(late) == 0
     days.expect("0 1 * * * 2h sync")
     assert days.at("03-12 00:30").sandbox.code("jobs", "--check") == 0 and days.due() == ("done", "2027-03-11")

@@ -8,7 +8,7 @@ import time
 
 import pytest
 
-from conftest import AWAIT_GO, PYTHON, SHORT_LEASE, until
+from conftest import AWAIT_GO, ONCE, PYTHON, SHORT_LEASE, until
 from test_terminal import shell, terminal  # noqa: F401
 
 WAITING = "but not the whole job"
@@ -63,10 +63,10 @@ def test_a_slow_shutdown_outlasts_the_lease_and_precedes_the_hook(box):
     assert finish(box, run) == 143 and box.lines("seen") == ["start", "signal", "end"]
 
 
-@pytest.mark.parametrize("subcommand", ["run", "once"])
+@pytest.mark.parametrize("subcommand", [["run"], ONCE], ids=["run", "once"])
 @pytest.mark.parametrize("daemon, age", [("setsid ./worker &", 0), ("(timeout 60 ./worker &);", SURVEYS)])
 def test_a_stop_spares_a_daemon(box, subcommand, daemon, age):
-    run = start(box, subcommand, box.name, "-c", f"{daemon} exec sleep 60")
+    run = start(box, *subcommand, box.name, "-c", f"{daemon} exec sleep 60")
     time.sleep(age)
     run.terminate()
     assert box.wait(run) == 143 and box.is_free(box.name)
@@ -135,18 +135,18 @@ def test_a_loss_ends_a_slow_shutdown(box):
     assert box.wait(run) == 79 and box.processes() == {}
 
 
-@pytest.mark.parametrize("subcommand", ["run", "once"])
+@pytest.mark.parametrize("subcommand", [["run"], ONCE], ids=["run", "once"])
 def test_forking_holds_the_lock_for_a_daemon(box, subcommand):
-    run = start(box, subcommand, "--forking", "--verbose", box.name, "setsid", "-f", "./worker")
+    run = start(box, *subcommand, "--forking", "--verbose", box.name, "setsid", "-f", "./worker")
     await_drain(box)
     assert finish(box, run) == 0
 
 
 def test_forking_reports_the_death_of_the_daemon(box):
-    run = start(box, "once", "--forking", "--verbose", box.name, "setsid", "-f", "./worker")
+    run = start(box, *ONCE, "--forking", "--verbose", box.name, "setsid", "-f", "./worker")
     await_drain(box)
     os.kill(next(pid for pid, line in box.processes().items() if line.startswith(PYTHON)), signal.SIGKILL)
-    assert box.wait(run) == 137 and box.run("once", box.name, "echo", "again").out == b"again\n"
+    assert box.wait(run) == 137 and box.run(*ONCE, box.name, "echo", "again").out == b"again\n"
 
 
 def test_a_session_that_setsid_waits_for_belongs_to_the_job(box):
@@ -178,7 +178,7 @@ def test_the_group_dies_with_both_processes_of_holdfast(box):
     ("trap 'echo signal-master >>log' HUP; ./worker & until wait; do :; done", 1),
 ])
 def test_only_the_master_is_reloaded(box, script, workers):
-    run = start(box, "once", "--reload-master", "HUP", box.name, "-c", script, workers=workers)
+    run = start(box, *ONCE, "--reload-master", "HUP", box.name, "-c", script, workers=workers)
     run.send_signal(signal.SIGHUP)
     until(lambda: "signal-master" in box.lines("log"), "the master reloads")
     assert finish(box, run) == 0 and box.read("log").count("signal") == 1

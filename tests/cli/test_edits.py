@@ -25,7 +25,8 @@ def once(box, at, word, *options):
 
 
 def test_an_earlier_time_runs_only_if_it_is_named(box):
-    assert [once(box, OLD, "old"), once(box, NEW, "new"), once(box, NEW, "new", "--result")] == ["old", "", "old"]
+    assert once(box, OLD, "old", "--result") == "old"
+    assert [once(box, NEW, "new"), once(box, NEW, "new", "--result")] == ["", "old"]
     assert once(box, NEW, "new", f"--period={NEW:%FT%R}") == "new"
 
 

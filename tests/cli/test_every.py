@@ -4,7 +4,7 @@ import time
 
 import pytest
 
-from conftest import AWAIT_GO, HOLDFAST, TODAY
+from conftest import AWAIT_GO, HOLDFAST, ONCE, TODAY
 
 PRINT = ("printenv", "HOLDFAST_PERIOD")
 TOLERANCE = 5  # the last seconds of a period count for the next one
@@ -12,7 +12,7 @@ TOLERANCE = 5  # the last seconds of a period count for the next one
 
 def test_a_period_has_one_success(sandbox):
     assert sandbox.code("once", *TODAY, "n", "false") == 1
-    label = sandbox.run("once", *TODAY, "n", *PRINT).out
+    label = sandbox.run("once", *TODAY, "--result", "n", *PRINT).out
     again = sandbox.run("once", *TODAY, "--result", "n", "false")
     assert (again.code, again.out, again.err) == (0, label, b"")
     assert b"done for " + label.strip() in sandbox.run("once", *TODAY, "--verbose", "n", "false").err
@@ -42,7 +42,7 @@ def test_period_and_mark_pass_through_run_but_not_through_once(sandbox):
     script = ("-c", "echo $HOLDFAST_MARK $HOLDFAST_PERIOD")
     mark, label = sandbox.run("once", *TODAY, "a", HOLDFAST, "run", "inner", *script).out.split()
     assert mark.startswith(b"a#") and mark.endswith(label)
-    assert sandbox.run("once", *TODAY, "b", HOLDFAST, "once", "inner", *script).out == b"inner\n"
+    assert sandbox.run("once", *TODAY, "b", HOLDFAST, *ONCE, "inner", *script).out == b"inner\n"
 
 
 def test_tries_end_for_the_period(sandbox):
@@ -52,7 +52,7 @@ def test_tries_end_for_the_period(sandbox):
 
 def test_an_invalid_period_runs_nothing(sandbox):
     for options in "--every=", "--every=often", "--zone=UTC", "--offset=1h":
-        assert sandbox.code("once", options, "n", "false") == 64, options
+        assert sandbox.code(*ONCE, options, "n", "false") == 64, options
     for options in ("--zone=", "--zone=Mars/Base", "--offset=", "--offset=1h30", "--offset=3:60", "--offset=2d",
                     "--offset=3", "--offset=0330"):
         assert sandbox.code("once", "--every=day", options, "n", "false") == 64, options
@@ -75,4 +75,6 @@ def test_a_period_that_is_held_without_the_name_is_shown_and_broken(sandbox):
 
 def test_an_option_after_the_name_gets_a_hint(sandbox):
     done = sandbox.run("once", "n", "--every", "day", "--", "true")
+    assert done.code == 64 and b"--every before NAME" in done.err
+    done = sandbox.run(*ONCE, "n", "--every", "day", "--", "true")
     assert done.code == 127 and b"put options before" in done.err

@@ -13,7 +13,7 @@ import time
 
 import pytest
 
-from conftest import AWAIT_GO, HOLDFAST, SHORT_LEASE, Sandbox, until
+from conftest import AWAIT_GO, HOLDFAST, ONCE, SHORT_LEASE, Sandbox, until
 from harness import preloading
 
 STORE = os.environ.get("HF_STORE", "")
@@ -65,7 +65,7 @@ def assert_refused(process):
 def test_cron_on_four_hosts_of_which_one_dies(fleet):
     """The hosts start in the order of their clocks. A kernel lock detects two jobs at the same time."""
     if STORE.startswith(WITHOUT_ONCE):
-        return assert_refused(fleet.run_on("a", "once", "nightly", "echo", "ran"))
+        return assert_refused(fleet.run_on("a", *ONCE, "nightly", "echo", "ran"))
     job = (f'exec 9>job; flock -n 9 || echo "$HOST" >>overlaps; echo "$HOST $(date +%s)" >>starts; {AWAIT_GO}; '
            'echo "$HOST" | tee -a successes')
     line = ("--keep", "12h", "--result", "--verbose", "nightly", "-c", job)

@@ -115,12 +115,12 @@ def test_an_expected_job_becomes_overdue(shell):
 
 
 def test_an_accepted_run_is_not_repeated(shell):
-    job, result, accept, repeat = recipe("A run whose output was lost").splitlines()
+    job, accept, repeat = recipe("A run whose output was lost").splitlines()
     job = job.replace("-- echo", """-- sh -c 'report; echo "$0"'""")
     Path(shell.sandbox.path("jobs.schedule")).write_text("0 0 * * * 1h billing/mail\n")
     assert [shell.run(line)[1] for line in (job, job, repeat)] == ["exit code 71\n", "exit code 81\n", ""]
     assert shell.is_late("billing/mail")
-    assert [shell.run(line)[1] for line in (result, accept, repeat, job)] == ["12 mails sent\n", "", "accepted\n", ""]
+    assert [shell.run(line)[1] for line in (accept, repeat, job)] == ["", "accepted\n", ""]
     assert not shell.is_late("billing/mail")
     assert len(shell.successes()) == 1
 

@@ -8,7 +8,7 @@ import subprocess
 import time
 
 import pytest
-from conftest import PYTHON, TODAY, until
+from conftest import ONCE, PYTHON, TODAY, until
 from test_descendants import SURVEYS, WAITING, await_drain, finish, start
 
 POOL = """
@@ -100,12 +100,12 @@ def test_a_long_shutdown_is_reported_despite_quiet(box):
     assert time.monotonic() - stopped >= 5 and leftovers(box) and finish(box, run) == 143
 
 
-@pytest.mark.parametrize("subcommand", ["run", "once"])
+@pytest.mark.parametrize("subcommand", [["run"], ONCE], ids=["run", "once"])
 def test_kill_leftovers_terminates_idle_workers(box, subcommand):
-    run, _ = start_pool(box, subcommand, "-q", "--kill-leftovers", "--watchdog=3m", "--grace=1m")
+    run, _ = start_pool(box, *subcommand, "-q", "--kill-leftovers", "--watchdog=3m", "--grace=1m")
     assert box.wait(run) == 137 and "terminating" in box.read("err") and "killing" not in box.read("err")
     until(lambda: box.processes() == {}, "no process is left")
-    assert box.run(subcommand, "-n", box.name, "echo", "again").out == b"again\n"
+    assert box.run(*subcommand, "-n", box.name, "echo", "again").out == b"again\n"
 
 
 @pytest.mark.parametrize("is_stopped, code", [(False, 137), (True, 143)])

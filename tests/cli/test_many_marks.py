@@ -11,7 +11,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from conftest import AWAIT_GO, TODAY, Sandbox
+from conftest import AWAIT_GO, ONCE, TODAY, Sandbox
 from harness import Relay
 from many_marks import TEMPLATE, name_of, store_at
 
@@ -55,7 +55,7 @@ class Filled(Sandbox):
 @pytest.fixture(scope="module")
 def filled() -> Iterator[Filled]:
     with contextlib.closing(Filled(STORE)) as sandbox:
-        assert sandbox.code("once", "-w", "15", TEMPLATE, "true") == 0
+        assert sandbox.code(*ONCE, "-w", "15", TEMPLATE, "true") == 0
         assert sandbox.code("once", "-w", "15", *TODAY, "report", "true") == 0
         if STORE:
             sandbox.meter = Meter()
@@ -146,7 +146,7 @@ if KIND == "zookeeper":
         assert filled.finding("marks")["severity"] == "fine"
         large = STORE + "/large"
         with contextlib.closing(Filled(large)) as other:
-            assert other.code("once", "-w", "15", TEMPLATE, "head", "-c", "60000", "/dev/zero") == 0
+            assert other.code(*ONCE, "-w", "15", "--result", TEMPLATE, "head", "-c", "60000", "/dev/zero") == 0
             store_at(large).copy_template(range(200))
             finding = other.finding("marks")
         assert finding["severity"] == "note"

@@ -8,14 +8,14 @@ import signal
 
 import pytest
 
-from conftest import AWAIT_GO, SHORT_LEASE, children, until
+from conftest import AWAIT_GO, ONCE, SHORT_LEASE, children, until
 
 LIMIT = 65536
 STOPS = [signal.SIGHUP, signal.SIGINT, signal.SIGTERM]
 
 
 def result(sandbox):
-    repeated = sandbox.run("once", "--result", "n", "false")
+    repeated = sandbox.run(*ONCE, "--result", "n", "false")
     assert repeated.code == 0, repeated.err
     return repeated.out
 
@@ -25,16 +25,16 @@ def marks(sandbox):
 
 
 def test_waiters_and_late_callers_get_the_first_result(sandbox):
-    first = sandbox.hold("n", subcommand="once", script=f"{AWAIT_GO}; echo first; echo noise >&2")
-    waiters = [sandbox.start("once", "--result", "n", "false") for _ in range(3)]
+    first = sandbox.hold("n", "--result", subcommand="once", script=f"{AWAIT_GO}; echo first; echo noise >&2")
+    waiters = [sandbox.start(*ONCE, "--result", "n", "false") for _ in range(3)]
     sandbox.await_waiter("n", 3)
-    assert sandbox.code("once", "-n", "n", "false") == 75
+    assert sandbox.code(*ONCE, "-n", "n", "false") == 75
     sandbox.touch("go")
     for process in first, *waiters:
         assert (sandbox.wait(process), process.out) == (0, b"first\n")
     late = sandbox.run("once", "--keep", "1d", "-n", "n", "false")
     assert (late.code, late.out, late.err) == (0, b"", b"")
-    assert f":{first.pid} (holdfast) at ".encode() in sandbox.run("once", "--verbose", "n", "false").err
+    assert f":{first.pid} (holdfast) at ".encode() in sandbox.run(*ONCE, "--verbose", "n", "false").err
     assert sandbox.code("run", "n", "false") == 1
     assert sandbox.processes() == {}
 
@@ -42,7 +42,7 @@ def test_waiters_and_late_callers_get_the_first_result(sandbox):
 @pytest.mark.parametrize("end, code", [("fails", 3), ("dies", 137), ("loses", 79)])
 def test_the_next_caller_runs_if_the_first(sandbox, end, code):
     first = sandbox.hold("n", *SHORT_LEASE, subcommand="once", script=f"trap 'exit 0' TERM; {AWAIT_GO}; exit 3")
-    second = sandbox.start("once", "n", "echo", "second")
+    second = sandbox.start(*ONCE, "--result", "n", "echo", "second")
     sandbox.await_waiter("n")
     if end == "fails":
         sandbox.touch("go")
@@ -63,7 +63,7 @@ def test_a_success_after_a_loss_is_not_marked(sandbox):
 
 def start_obedient_job(sandbox, *options):
     """Starts a job that exits with 0 when it is told to stop. Returns `once` and the job's process group."""
-    once = sandbox.start("once", *options, "n", "-c", f"trap 'exit 0' HUP INT TERM; echo $$ >pid; {AWAIT_GO}",
+    once = sandbox.start(*ONCE, *options, "n", "-c", f"trap 'exit 0' HUP INT TERM; echo $$ >pid; {AWAIT_GO}",
                          preexec_fn=lambda: [signal.signal(number, signal.SIG_DFL) for number in STOPS])
     return once, int(until(lambda: sandbox.read("pid"), "the job runs"))
 
@@ -76,7 +76,7 @@ def test_a_job_that_was_told_to_stop_is_not_done(sandbox, target, number):
         with contextlib.suppress(ProcessLookupError):
             os.kill(pid, number)
     assert sandbox.wait(once) == 128 + number and b"not marked done" in once.err
-    assert sandbox.code("once", "-n", "n", "false") == 1
+    assert sandbox.code(*ONCE, "-n", "n", "false") == 1
 
 
 def test_a_job_that_ran_out_of_time_is_not_done(sandbox):
@@ -85,43 +85,47 @@ def test_a_job_that_ran_out_of_time_is_not_done(sandbox):
 
 
 def test_a_job_may_end_its_own_background_processes(sandbox):
-    assert sandbox.code("once", "n", "-c", "sleep 60 & trap '' TERM; kill 0; echo answer") == 0
+    assert sandbox.code(*ONCE, "--result", "n", "-c", "sleep 60 & trap '' TERM; kill 0; echo answer") == 0
     assert result(sandbox) == b"answer\n"
 
 
 def test_a_mark_ends_by_itself(sandbox):
     assert sandbox.code("once", "--keep", "100ms", "n", "true") == 0
-    until(lambda: sandbox.code("once", "n", "false") == 1, "the command runs again")
+    until(lambda: sandbox.code(*ONCE, "n", "false") == 1, "the command runs again")
 
 
 @pytest.mark.parametrize("size", [0, LIMIT - 1, LIMIT, LIMIT + 1, 20 * LIMIT])
 def test_binary_output_passes_whole_and_its_beginning_is_kept(sandbox, size):
     data = os.urandom(size)
-    first = sandbox.run("once", "--result", "n", "cat", input=data)
+    first = sandbox.run(*ONCE, "--result", "n", "cat", input=data)
     assert first.code == 0 and first.out == data and (b"64 KiB" in first.err) == (size > LIMIT)
-    again = sandbox.run("once", "--result", "n", "false")
+    again = sandbox.run(*ONCE, "--result", "n", "false")
     assert (again.code, again.out) == (81 if size > LIMIT else 0, data[:LIMIT])
-    assert sandbox.code("once", "n", "false") == 0
+    assert sandbox.code(*ONCE, "n", "false") == 0
 
 
 def test_a_result_that_was_not_recorded_is_no_success(sandbox):
-    first = sandbox.hold("n", subcommand="once", script=f"echo answer; : >written; {AWAIT_GO}")
+    first = sandbox.hold("n", "--result", subcommand="once", script=f"echo answer; : >written; {AWAIT_GO}")
     until(lambda: os.path.exists(sandbox.path("written")), "the output")
     relay, = until(lambda: [pid for pid in children(first.pid)
                             if sandbox.read(f"/proc/{pid}/comm") == "holdfast-relay\n"], "the relay")
     os.kill(relay, signal.SIGKILL)
     sandbox.touch("go")
     assert sandbox.wait(first) == 71
-    assert sandbox.code("once", "--result", "n", "false") == 81
+    assert sandbox.code(*ONCE, "--result", "n", "false") == 81
 
 
-def test_no_result_records_nothing(sandbox):
-    assert sandbox.run("once", "--no-result", "n", "echo", "secret").out == b"secret\n"
-    assert result(sandbox) == b""
+@pytest.mark.parametrize("output", ["/dev/null", "/dev/full"])
+def test_output_reaches_the_store_only_with_result(sandbox, output):
+    with open(output, "w") as file:
+        sandbox.run(*ONCE, "n", "-c", "echo secret", stdout=file)
+    assert [(mark["state"], mark["result_bytes"]) for mark in marks(sandbox)] == [("done", 0)]
+    late = sandbox.run(*ONCE, "--result", "n", "echo", "again")
+    assert (late.code, late.out) == (81, b"") and b"no result" in late.err
 
 
 def test_a_background_process_keeps_writing_and_delays_nothing(sandbox):
-    first = sandbox.start("once", "n", "-c", f"echo early; ({AWAIT_GO}; echo late) &")
+    first = sandbox.start(*ONCE, "--result", "n", "-c", f"echo early; ({AWAIT_GO}; echo late) &")
     until(lambda: first.poll() == 0, "once exits")
     assert result(sandbox) == b"early\n"
     sandbox.touch("go")
@@ -131,7 +135,7 @@ def test_a_background_process_keeps_writing_and_delays_nothing(sandbox):
 
 
 def test_a_blocked_reader_does_not_delay_the_mark(sandbox, full_pipe):
-    first = sandbox.start("once", "n", "echo", "answer", stdout=full_pipe[0])
+    first = sandbox.start(*ONCE, "--result", "n", "echo", "answer", stdout=full_pipe[0])
     until(lambda: marks(sandbox), "the mark")
     assert result(sandbox) == b"answer\n" and first.poll() is None
     until(lambda: full_pipe[1]().endswith(b"answer\n"), "the output")
@@ -142,52 +146,52 @@ def test_the_work_is_recorded_without_a_reader(sandbox):
     reader, writer = os.pipe()
     os.close(reader)
     with open(writer, "w") as broken:
-        assert sandbox.code("once", "n", "-c", "echo a; sleep 0.1; echo b", stdout=broken) == 0
-        assert sandbox.code("once", "endless", "yes", stdout=broken) == 128 + signal.SIGPIPE
+        assert sandbox.code(*ONCE, "--result", "n", "-c", "echo a; sleep 0.1; echo b", stdout=broken) == 0
+        assert sandbox.code(*ONCE, "endless", "yes", stdout=broken) == 128 + signal.SIGPIPE
     assert result(sandbox) == b"a\nb\n"
 
 
 def test_a_full_disk_is_reported_and_the_result_survives(sandbox):
     with open("/dev/full", "w") as full:
         for _ in "first", "repeated":
-            assert sandbox.code("once", "--result", "n", "echo", "answer", stdout=full) == 71
+            assert sandbox.code(*ONCE, "--result", "n", "echo", "answer", stdout=full) == 71
     assert result(sandbox) == b"answer\n"
 
 
 def test_a_name_is_bound_to_its_request(sandbox):
     pathlib.Path(sandbox.path("order")).write_bytes(b"pay 5")
-    assert sandbox.run("once", "--request-file", "-", "n", "cat", input=b"pay 5").out == b"pay 5"
+    assert sandbox.run(*ONCE, "--request-file", "-", "n", "cat", input=b"pay 5").out == b"pay 5"
     for same in "--request-text=pay 5", "--request-file=order":
-        assert sandbox.code("once", same, "n", "false") == 0, same
+        assert sandbox.code(*ONCE, same, "n", "false") == 0, same
     pathlib.Path(sandbox.path("order")).write_bytes(b"pay 5\0" b"0")
     for other in "--request-file=order", "--request-text=order", "--request-text=", "--quiet":
-        refused = sandbox.run("once", "--result", other, "n", "false")
+        refused = sandbox.run(*ONCE, "--result", other, "n", "false")
         assert (refused.code, refused.out) == (65, b"") and b"another request" in refused.err, other
 
 
 def test_a_request_file_that_has_moved_is_not_another_request(sandbox):
     pathlib.Path(sandbox.path("order")).write_text("pay 5")
-    first, again = (sandbox.run("once", "--request-file", "order", "n", "mv", "order", "done") for _ in range(2))
+    first, again = (sandbox.run(*ONCE, "--request-file", "order", "n", "mv", "order", "done") for _ in range(2))
     assert (first.code, again.code) == (0, 64) and b"'order'" in again.err
-    assert sandbox.code("once", "--request-file", "done", "n", "false") == 0
+    assert sandbox.code(*ONCE, "--request-file", "done", "n", "false") == 0
 
 
-def test_a_skip_under_the_default_keep_is_reported(sandbox):
-    first, again = (sandbox.run("once", "n", "true") for _ in range(2))
-    assert sandbox.run("once", "-q", "n", "true").err == b""
-    assert first.err == b"" and again.code == 0 and b"skipped under the default --keep" in again.err
+@pytest.mark.parametrize("options", [(), ("--force",), ("--tries=2", "-q", "-E", "0")])
+def test_work_needs_keep_or_every(sandbox, options):
+    refused = sandbox.run("once", *options, "n", "echo", "ran")
+    assert (refused.code, refused.out) == (64, b"") and b"--keep or --every" in refused.err
 
 
 def test_tries_end_until_the_mark_is_forgotten(sandbox):
-    assert [sandbox.code("once", "--tries", "2", "n", "false") for _ in range(3)] == [1, 1, 80]
-    assert sandbox.code("once", "--tries", "2", "-E", "80=9", "n", "true") == 9
+    assert [sandbox.code(*ONCE, "--tries", "2", "n", "false") for _ in range(3)] == [1, 1, 80]
+    assert sandbox.code(*ONCE, "--tries", "2", "-E", "80=9", "n", "true") == 9
     assert [(mark["state"], mark["tries"]) for mark in marks(sandbox)] == [("tried", 2)]
     assert b"the mark was removed" in sandbox.run("forget", "n").out
-    assert sandbox.code("once", "--tries", "2", "n", "true") == 0
+    assert sandbox.code(*ONCE, "--tries", "2", "n", "true") == 0
 
 
 def test_marks_are_listed_apart_from_locks(sandbox):
-    first = sandbox.run("once", "n", "echo", "answer")
+    first = sandbox.run(*ONCE, "--result", "n", "echo", "answer")
     sandbox.hold("held")
     listed = json.loads(sandbox.run("ls", "--json").out)
     assert [(lock["name"], lock["detached"]) for lock in listed["locks"]] == [("held", False)]
@@ -200,7 +204,7 @@ def test_marks_are_listed_apart_from_locks(sandbox):
 
 
 def test_invalid_options_run_nothing(sandbox):
-    for options in ("--keep 0", "--keep 400d", "--tries 0", "--permits 2", "-s", "--standby", "--result --no-result",
+    for options in ("--keep 0", "--keep 400d", "--tries 0", "--permits 2", "-s", "--standby", "--no-result",
                     "--request-file missing", "--request-file .", "--request-text a --request-text b"):
-        assert sandbox.code("once", *options.split(), "n", "false") == 64, options
+        assert sandbox.code(*ONCE, *options.split(), "n", "false") == 64, options
     assert sandbox.code("run", "--keep", "1h", "n", "false") == 64

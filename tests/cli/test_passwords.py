@@ -15,7 +15,8 @@ URL_WITHOUT_USER = f"redis://{SECRET}/{'x' * 100}=@{CLOSED_ADDRESS}"  # messages
 SUBCOMMANDS = "run once wait jobs lock renew unlock guard ls show break doctor probe top metrics bench schema".split()
 
 # With these, a call that takes the URL for a name ends by itself.
-BRIEF = {"once": ["-n"], "wait": ["-w0"], "top": ["--once"], "lock": ["--lease=1", "-n"], "bench": ["none"]}
+BRIEF = {"once": ["-n", "--keep=1d"], "wait": ["-w0"], "top": ["--once"], "lock": ["--lease=1", "-n"],
+         "bench": ["none"]}
 
 
 def output(sandbox, *args, **options):

@@ -7,7 +7,7 @@ import pty
 import signal
 
 import pytest
-from conftest import AWAIT_GO, TODAY, until
+from conftest import AWAIT_GO, ONCE, TODAY, until
 
 PRINT = ("printenv", "HOLDFAST_PERIOD")
 
@@ -76,8 +76,8 @@ def test_a_skip_on_a_terminal_says_who_and_when(box):
 
 def test_a_whole_result_of_the_limit_does_not_vouch_for_a_cut_one(box):
     for size, code in (65536, 0), (65537, 81):
-        assert box.code("once", "--force", box.name, "head", "-c", str(size), "/dev/zero") == 0
-        assert box.code("once", "--result", box.name, "false") == code
+        assert box.code(*ONCE, "--force", "--result", box.name, "head", "-c", str(size), "/dev/zero") == 0
+        assert box.code(*ONCE, "--result", box.name, "false") == code
     assert box.run("ls", "--marks", "--names", f"{box.name}*").out == f"{box.name}\n".encode()
 
 
@@ -88,4 +88,4 @@ def test_a_reload_signal_does_not_mean_stop(box, options, code):
     until(lambda: os.path.exists(box.path("ready")), "the trap is set")
     job.send_signal(signal.SIGHUP)
     assert box.wait(job) == code and (b"--reload-signal HUP" in job.err) == (code != 0)
-    assert box.code("once", box.name, "false") == (code != 0)
+    assert box.code(*ONCE, box.name, "false") == (code != 0)

@@ -7,7 +7,7 @@ import time
 
 import pytest
 
-from conftest import AWAIT_GO, SHORT_LEASE, TIMEOUT, TODAY, until
+from conftest import AWAIT_GO, ONCE, SHORT_LEASE, TIMEOUT, TODAY, until
 from redis_sandbox import RedisSandbox
 
 IDLE = 11  # seconds without a request, after which a waiter checks the store
@@ -28,7 +28,7 @@ def period(request):
 def unanswered(redis, period):
     """A `once` whose command has succeeded, and whose completion the stopped server has not answered."""
     with open(redis.path("trace"), "w") as trace:
-        once = redis.hold("n", *period, subcommand="once", script=f"{AWAIT_GO}; echo answer", stderr=trace,
+        once = redis.hold("n", *period, "--result", subcommand="once", script=f"{AWAIT_GO}; echo answer", stderr=trace,
                           env={**redis.env, "HOLDFAST_TRACE": "1"})
     before = len(redis.read("trace"))
     redis.server.process.send_signal(signal.SIGSTOP)
@@ -40,7 +40,7 @@ def unanswered(redis, period):
 def test_a_completion_without_a_reply_is_confirmed_later(redis, period, unanswered):
     redis.server.process.send_signal(signal.SIGCONT)
     assert redis.wait(unanswered) == 0
-    assert redis.run("once", *period, "--result", "n", "false").out == b"answer\n"
+    assert redis.run(*ONCE, *period, "--result", "n", "false").out == b"answer\n"
 
 
 def test_a_completion_that_the_server_lost_is_a_loss(redis, unanswered):
@@ -66,7 +66,7 @@ def replica(redis):
 
 
 def test_a_mark_that_no_replica_has_is_no_success(redis, replica):
-    done = redis.run("once", "--watchdog", "6", "n", "redis-cli", "-s", replica.path, "replicaof", "no", "one")
+    done = redis.run(*ONCE, "--watchdog", "6", "n", "redis-cli", "-s", replica.path, "replicaof", "no", "one")
     assert done.code == 69 and b"may run again" in done.err and b"finds no mark later, add it" in done.err
 
 

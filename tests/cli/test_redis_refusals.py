@@ -6,7 +6,7 @@ import os
 import time
 
 import pytest
-from conftest import AWAIT_GO, SHORT_LEASE, until
+from conftest import AWAIT_GO, ONCE, SHORT_LEASE, until
 from redis_sandbox import RedisSandbox
 
 PAST_DRAIN = 1.5  # seconds; a release with a short lease is given up sooner
@@ -37,7 +37,7 @@ def test_a_completion_a_release_and_a_wait_go_on(redis):
         redis.touch("go")
         time.sleep(PAST_DRAIN)
     assert [redis.wait(process) for process in (once, holder, waiter)] == [0, 0, 0]
-    assert redis.code("once", "work", "false") == 0
+    assert redis.code(*ONCE, "work", "false") == 0
 
 
 def test_a_leader_that_lost_its_lock_stands_by(redis):

@@ -7,7 +7,7 @@ import signal
 import time
 
 import pytest
-from conftest import AWAIT_GO, SHORT_LEASE, Sandbox, until
+from conftest import AWAIT_GO, ONCE, SHORT_LEASE, Sandbox, until
 from refusals import REFUSALS, for_plain_user, spell
 
 SCHEME = os.environ["HF_STORE"].split(":")[0]
@@ -42,7 +42,7 @@ def test_a_completion_a_release_a_wait_and_a_standby_go_on(box, refusal):
     for process in begun:
         assert box.wait(process) == 0, process.err
     assert box.lines("log") == ["ran", "ran"]
-    assert SCHEME == "redlock" or box.code("once", work, "false") == 0
+    assert SCHEME == "redlock" or box.code(*ONCE, work, "false") == 0
 
 
 def test_a_former_leader_stands_by_quietly(box, refusal):

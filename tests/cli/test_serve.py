@@ -8,7 +8,7 @@ import time
 import pytest
 
 from agent import Agent
-from conftest import until
+from conftest import DAY_MS, ONCE, until
 
 
 def test_bad_lines_cost_no_lock(box):
@@ -69,36 +69,36 @@ def test_a_removed_variable_is_refused(box, variable):
 def test_a_result_of_the_largest_size(box):
     box.env["HOLDFAST_AGENT_FOR"] = "shop"  # the proof that the result is whole depends on the listed pid
     agent, result = Agent(box), os.urandom(65536).hex()
-    grant = agent.call("once", names=["name"])["id"]
+    grant = agent.call("once", names=["name"], keep=DAY_MS)["id"]
     assert agent.call("release", of=grant, result=result + "00")["status"] == "HF_EINVALID"
     assert agent.call("release", of=grant, result=result)["status"] == "HF_OK"
-    assert agent.call("once", names=["name"])["result"] == result
+    assert agent.call("once", names=["name"], keep=DAY_MS)["result"] == result
 
 
 def test_a_digest_gives_the_same_mark_as_its_payload(box):
     agent, digest = Agent(box), hashlib.sha256(b"pay 5").hexdigest()
     assert "request_sha256" in agent.hello["features"]
-    grant = agent.call("once", names=["name"], request_sha256=digest)["id"]
+    grant = agent.call("once", names=["name"], keep=DAY_MS, request_sha256=digest)["id"]
     assert agent.call("release", of=grant, result="")["status"] == "HF_OK"
-    assert box.code("once", "--request-text", "pay 5", "name", "--", "false") == 0
+    assert box.code(*ONCE, "--request-text", "pay 5", "name", "--", "false") == 0
     for members, status in [({"request": b"pay 5".hex()}, "HF_DONE"), ({"request_sha256": digest}, "HF_DONE"),
                             ({"request_sha256": digest[::-1]}, "HF_MISMATCH"), ({}, "HF_MISMATCH"),
                             ({"request_sha256": digest[2:]}, "HF_EINVALID"),
                             ({"request_sha256": digest, "request": "00"}, "HF_EINVALID")]:
-        assert agent.call("once", names=["name"], **members)["status"] == status, members
+        assert agent.call("once", names=["name"], keep=DAY_MS, **members)["status"] == status, members
 
 
 def test_only_a_cut_result_is_lost(box):
     agent = Agent(box)
     for name, size in ("whole", 65536), ("cut", 65537):
-        assert box.code("once", name, "--", "head", "-c", str(size), "/dev/zero") == 0
-    assert agent.call("once", names=["whole"])["result"] == "00" * 65536
-    assert bytes.fromhex(agent.call("once", names=["cut"])["result"]).startswith(b"\x1eholdfast:lost\n")
+        assert box.code(*ONCE, "--result", name, "--", "head", "-c", str(size), "/dev/zero") == 0
+    assert agent.call("once", names=["whole"], keep=DAY_MS)["result"] == "00" * 65536
+    assert bytes.fromhex(agent.call("once", names=["cut"], keep=DAY_MS)["result"]).startswith(b"\x1eholdfast:lost\n")
 
-    grant = agent.call("once", names=["own"])["id"]
+    grant = agent.call("once", names=["own"], keep=DAY_MS)["id"]
     assert agent.call("release", of=grant, result="61" * 65536)["status"] == "HF_OK"
-    assert agent.call("once", names=["own"])["result"] == "61" * 65536
-    assert box.code("once", "--result", "own", "--", "false") == 0
+    assert agent.call("once", names=["own"], keep=DAY_MS)["result"] == "61" * 65536
+    assert box.code(*ONCE, "--result", "own", "--", "false") == 0
 
 
 def test_the_grant_of_a_period_has_its_key_for_a_database(box):

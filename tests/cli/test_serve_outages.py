@@ -7,7 +7,7 @@ import signal
 import pytest
 
 from agent import Agent
-from conftest import until
+from conftest import DAY_MS, until
 from redis_sandbox import RedisSandbox
 
 
@@ -28,7 +28,7 @@ def has_answered(agent, seconds):
     return bool(agent.input or select.select([agent.process.stdout], [], [], seconds)[0])
 
 
-@pytest.mark.parametrize("terms", [{}, {"every": "year"}], ids=["work", "job"])
+@pytest.mark.parametrize("terms", [{"keep": DAY_MS}, {"every": "year"}], ids=["work", "job"])
 def test_a_mark_waits_out_an_outage(redis, terms):
     agent = Agent(redis)
     grant = agent.call("once", names=["work"], **terms)["id"]
@@ -42,7 +42,7 @@ def test_a_mark_waits_out_an_outage(redis, terms):
 
 def test_a_mark_whose_claim_the_outage_has_cost_is_lost(redis):
     agent = Agent(redis)
-    grant = agent.call("once", names=["work"])["id"]
+    grant = agent.call("once", names=["work"], keep=DAY_MS)["id"]
     redis.server.stop()
     agent.send("release", of=grant, result="61", wait=30_000)
     assert not has_answered(agent, 0.3)

@@ -4,7 +4,7 @@ import hashlib
 
 import pytest
 
-from conftest import HOLDFAST
+from conftest import HOLDFAST, ONCE
 
 PRINT = "echo $HOLDFAST_FENCE $HOLDFAST_STAMP"
 EPOCH_FENCES = 10 ** 16
@@ -17,7 +17,7 @@ def check(line, name):
     return int(fence)
 
 
-@pytest.mark.parametrize("how", ["run", "run -x", "once"])
+@pytest.mark.parametrize("how", ["run", "run -x", "once --keep 1d"])
 def test_the_command_and_its_hook_get_the_stamp(sandbox, how):
     done = sandbox.run(*how.split(), "--on-end", PRINT, "n", "-c", PRINT)
     assert check(done.out, b"n") > 0 and done.err == done.out
@@ -35,7 +35,7 @@ def test_a_grant_without_a_stamp_inherits_none_and_says_why(sandbox, kind):
 
 def test_the_epoch_reaches_a_nested_run(sandbox):
     sandbox.env["HOLDFAST_STORE"] += "?epoch=3"
-    assert check(sandbox.run("run", "outer", HOLDFAST, "once", "n", "-c", PRINT).out, b"n") // EPOCH_FENCES == 3
+    assert check(sandbox.run("run", "outer", HOLDFAST, *ONCE, "n", "-c", PRINT).out, b"n") // EPOCH_FENCES == 3
     assert sandbox.code("run", "outer", HOLDFAST, "run", "outer", "true") == 76
 
 

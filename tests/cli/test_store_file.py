@@ -38,8 +38,8 @@ def test_a_wrong_file_is_an_error(sandbox, text, cause):
     assert cause in done.err and sandbox.path("store") in done.err and "secret" not in done.err
 
 
-@pytest.mark.parametrize("line", ["run --revocable n true", "once n true", "lock --lease 1m n", "ls", "doctor", "top",
-                                  "break --polite --yes n", "metrics", "bench"])
+@pytest.mark.parametrize("line", ["run --revocable n true", "once --keep 1d n true", "lock --lease 1m n", "ls",
+                                  "doctor", "top", "break --polite --yes n", "metrics", "bench"])
 def test_each_subcommand_reads_it(sandbox, line):
     use_file(sandbox, "")
     done = sandbox.run(*line.split())

@@ -11,7 +11,7 @@ import termios
 
 import pytest
 
-from conftest import HOLDFAST, SHORT_LEASE, until
+from conftest import HOLDFAST, ONCE, SHORT_LEASE, until
 
 
 class Terminal:
@@ -401,9 +401,9 @@ def test_break_removes_only_the_confirmed_claims(sandbox, terminal):
 
 
 def test_a_job_that_exits_with_0_after_ctrl_c_is_not_done(sandbox, terminal):
-    tty = terminal(HOLDFAST, "once", "n", "-c", "trap 'exit 0' INT; echo ready; while :; do sleep 0.05; done")
+    tty = terminal(HOLDFAST, *ONCE, "n", "-c", "trap 'exit 0' INT; echo ready; while :; do sleep 0.05; done")
     tty.expect("ready")
     tty.type("\x03")
     tty.expect("not marked done")
     assert os.waitstatus_to_exitcode(tty.wait()) == 130
-    assert sandbox.code("once", "n", "false") == 1
+    assert sandbox.code(*ONCE, "n", "false") == 1

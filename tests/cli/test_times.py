@@ -3,7 +3,7 @@
 import os
 import socket
 
-from conftest import now
+from conftest import ONCE, now
 
 STORE = os.environ.get("HF_STORE", "")
 HAS_SESSION = "session=" in STORE
@@ -45,7 +45,7 @@ def test_a_timeout_names_the_time_that_applied(sandbox):
         for words, named in [
             (("run", "--store", url, "n", "true"), b"is 2s; server-timeout= in the URL changes it"),
             (("run", "--store", url + "?server-timeout=300ms", "n", "true"), b"is 300ms; server-timeout="),
-            (("once", "--store", url + "?server_timeout=9s", "--server-timeout", ".2", "n", "true"), b"is 200ms)"),
+            ((*ONCE, "--store", url + "?server_timeout=9s", "--server-timeout", ".2", "n", "true"), b"is 200ms)"),
             (("metrics", "--store", url + "?serverTimeout=0.4s"), b"is 400ms;"),
         ]:
             done = sandbox.run(*words)

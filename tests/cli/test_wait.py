@@ -10,7 +10,7 @@ import time
 
 import pytest
 
-from conftest import AWAIT_GO, SHORT_LEASE, TODAY, until
+from conftest import AWAIT_GO, ONCE, SHORT_LEASE, TODAY, until
 
 DAY = 86400
 MIDDLE = int(time.time() + DAY / 2) % DAY | 1
@@ -28,19 +28,19 @@ def start_waiting(box, subcommand, *args):
 def test_all_or_some(box):
     a, b, c = names = [f"{box.name}/{letter}" for letter in "abc"]
     waiter = start_waiting(box, "wait", *names)
-    assert (box.code("once", a, "true"), box.code("once", b, "false")) == (0, 1)
+    assert (box.code(*ONCE, a, "true"), box.code(*ONCE, b, "false")) == (0, 1)
     late = box.run("wait", "-w0.1", "--count=2", a, *names)
     assert late.code == 75 and f"1 of 2 done; missing: {b}, {c}".encode() in late.err
-    assert (box.code("once", b, "true"), box.code("wait", "-n", "--count=2", *names), waiter.poll()) == (0, 0, None)
-    assert (box.code("once", c, "true"), box.wait(waiter)) == (0, 0)
+    assert (box.code(*ONCE, b, "true"), box.code("wait", "-n", "--count=2", *names), waiter.poll()) == (0, 0, None)
+    assert (box.code(*ONCE, c, "true"), box.wait(waiter)) == (0, 0)
 
 
 @pytest.mark.parametrize("schedule, number", [((), signal.SIGKILL), (TODAY, signal.SIGTERM)])
 def test_the_end_of_the_last_try_ends_the_wait(box, schedule, number):
-    assert box.code("once", *schedule, "--tries=2", box.name, "false") == 1
+    assert box.code(*ONCE, *schedule, "--tries=2", box.name, "false") == 1
     assert box.code("wait", "-n", box.name) == 75
     last = box.hold(box.name, *schedule, "--tries=2", *SHORT_LEASE, subcommand="once")
-    waiter = start_waiting(box, "once", "--after", box.name, f"{box.name}-report", "touch", "ran")
+    waiter = start_waiting(box, *ONCE, "--after", box.name, f"{box.name}-report", "touch", "ran")
     last.send_signal(number)
     assert box.wait(waiter, timeout=60) == 80 and "has failed all its tries" in box.read("said")
     assert box.code("wait", "-n", "--count=1", box.name, f"{box.name}-other") == 75
@@ -52,7 +52,7 @@ def test_each_job_counts_in_its_own_period(box):
     after = [f"--after={name}" for name in (daily, hourly, plain)]
     report = start_waiting(box, "once", *TODAY, *after, box.name, "-c", "echo report >>log")
     assert box.is_free(box.name)
-    assert (box.code("once", *HOURLY, hourly, "true"), box.code("once", plain, "true")) == (0, 0)
+    assert (box.code("once", *HOURLY, hourly, "true"), box.code(*ONCE, plain, "true")) == (0, 0)
     box.hold(daily, *DAILY, subcommand="once", script=f"{AWAIT_GO}; echo daily >>log")
     until(lambda: "2 of 3" in box.read("said"), "only one is missing")
     box.touch("go")
@@ -75,7 +75,7 @@ def test_neither_an_earlier_nor_a_later_period_counts(box, schedule):
 def test_a_period_that_is_made_up_counts(box):
     daily, plain = f"{box.name}/daily", f"{box.name}/plain"
     label = box.run("once", *DAILY, daily, "printenv", "HOLDFAST_PERIOD").out.decode().strip()
-    assert box.code("once", plain, "true") == 0
+    assert box.code(*ONCE, plain, "true") == 0
     after = ("-n", "--after", daily, "--after", plain, box.name, "true")
     assert [box.code("once", *DAILY, "--period", period, *after) for period in ("2020-01-01", label)] == [75, 0]
     assert box.code("once", "--every=year", "--period=2020", *after) == 64
@@ -84,11 +84,11 @@ def test_a_period_that_is_made_up_counts(box):
 def test_a_mark_counts_after_its_expiry_but_not_after_its_removal(box):
     brief, broken, last = (f"{box.name}/{word}" for word in ("brief", "broken", "last"))
     waiter = start_waiting(box, "wait", brief, broken, last)
-    assert (box.code("once", "--keep=4", brief, "true"), box.code("once", broken, "true")) == (0, 0)
+    assert (box.code("once", "--keep=4", brief, "true"), box.code(*ONCE, broken, "true")) == (0, 0)
     until(lambda: box.code("wait", "-n", brief) == 75, "the mark has expired")
-    assert (box.code("forget", broken), box.code("once", last, "true")) == (0, 0)
+    assert (box.code("forget", broken), box.code(*ONCE, last, "true")) == (0, 0)
     until(lambda: f"missing: {broken}\n" in box.read("said"), "only the broken work is missing")
-    assert (box.code("once", broken, "true"), box.wait(waiter)) == (0, 0)
+    assert (box.code(*ONCE, broken, "true"), box.wait(waiter)) == (0, 0)
 
 
 def test_work_that_is_done_does_not_wait(box):
@@ -110,10 +110,10 @@ def test_lost_output_is_no_input(box):
 @pytest.mark.parametrize("work, code", [("input", 0), ("never", 75)])
 def test_its_own_mark_is_removed_after_it_was_read(box, work, code):
     """The caller blocks while it traces the reading of its mark."""
-    assert [box.code("once", name, "true") for name in (f"{box.name}/input", box.name)] == [0, 0]
+    assert [box.code(*ONCE, name, "true") for name in (f"{box.name}/input", box.name)] == [0, 0]
     reader, writer = os.pipe()
     os.write(writer, b"." * fcntl.fcntl(writer, fcntl.F_SETPIPE_SZ, 4096))
-    caller = box.start("once", "--tries=1", "--server-timeout=60", "-n", "--after", f"{box.name}/{work}", box.name,
+    caller = box.start(*ONCE, "--tries=1", "--server-timeout=60", "-n", "--after", f"{box.name}/{work}", box.name,
                        "touch", "ran", stderr=writer, env=dict(box.env, HOLDFAST_TRACE="1"))
     os.close(writer)
     until(lambda: any("pipe_write" in box.read(path) for path in glob.glob(f"/proc/{caller.pid}/task/*/wchan")),
@@ -126,13 +126,13 @@ def test_its_own_mark_is_removed_after_it_was_read(box, work, code):
 
 def test_a_thousand_names_cost_two_listings(box):
     names = [f"{box.name}/{number}" for number in range(1000)]
-    assert box.code("once", names[500], "true") == 0
+    assert box.code(*ONCE, names[500], "true") == 0
     waited = box.run("wait", "-n", *names, env=dict(box.env, HOLDFAST_TRACE="1"))
     assert waited.code == 75 and b"1 of 1000 done" in waited.err
     assert re.findall(rb"\b(attempt|release|list)", waited.err) == [b"list"] * 2
 
 
-@pytest.mark.parametrize("args", ["wait", "wait --count=2 a a", "wait --zone=UTC a", "once --after=a a true"])
+@pytest.mark.parametrize("args", ["wait", "wait --count=2 a a", "wait --zone=UTC a", "once --keep=1d --after=a a true"])
 def test_wrong_arguments(sandbox, args):
     assert sandbox.code(*args.split()) == 64
 
@@ -146,7 +146,7 @@ def test_a_later_success_of_a_shorter_period_is_enough(box):
     assert box.wait(report) == 0 and os.path.exists(box.path("ran"))
 
 
-@pytest.mark.parametrize("call", ["wait -n {}", "wait -n --every=day {}", "once -n --after {} report true"])
+@pytest.mark.parametrize("call", ["wait -n {}", "wait -n --every=day {}", "once --keep=1d -n --after {} job true"])
 def test_a_name_without_a_trace_is_pointed_out(box, call):
     typo, running, expected, failed = (f"{box.name}/{word}" for word in ("typo", "running", "expected", "failed"))
     box.hold(running, subcommand="once")
@@ -169,16 +169,16 @@ def test_a_name_without_a_trace_is_pointed_out(box, call):
 ])
 def test_stray_words_do_not_end_in_a_skip(box, words, code):
     for name in f"{box.name}/a", f"{box.name}/b", f"{box.name}/c", "test":
-        assert box.code("once", "-q", name, "true") == 0
-    refused = box.run("once", "-n", *words.replace("@", f"{box.name}/").split())
+        assert box.code(*ONCE, "-q", name, "true") == 0
+    refused = box.run(*ONCE, "-n", *words.replace("@", f"{box.name}/").split())
     assert refused.code == code and b"put options before" in refused.err
 
 
 def test_a_command_may_have_dashes_and_the_name_of_its_input(box):
-    assert box.code("once", "-q", "echo", "true") == 0
-    assert box.run("once", "--after", "echo", box.name, "echo", "a", "--", "b").out == b"a -- b\n"
-    assert box.code("once", "--after", "echo", box.name, "echo", "a", "--", "b") == 0
-    assert box.code("once", "--after", "echo", box.name, "./made-by-the-input", "--", "b") == 0
+    assert box.code(*ONCE, "-q", "echo", "true") == 0
+    assert box.run(*ONCE, "--after", "echo", box.name, "echo", "a", "--", "b").out == b"a -- b\n"
+    assert box.code(*ONCE, "--after", "echo", box.name, "echo", "a", "--", "b") == 0
+    assert box.code(*ONCE, "--after", "echo", box.name, "./made-by-the-input", "--", "b") == 0
 
 
 def test_an_input_that_is_undone_during_the_wait_for_the_lock(box):

@@ -92,7 +92,8 @@ def test_all_languages_share_a_result(start, server):
         name, result = f'"{language}" \\ 锁 🔒', f"Größe of {language}"
         assert first("once", name, "€", result) == result
         assert {worker("once", name, "€", "again") for worker in workers} == {result}
-        argv = [HOLDFAST, "once", "-q", "--store", server("sqlite"), "--request-text=€", "--result", name, "false"]
+        argv = [HOLDFAST, "once", "--keep=1d", "--store", server("sqlite"), "--request-text=€",
+                "--result", name, "false"]
         assert subprocess.check_output(argv).decode() == result
         with pytest.raises(Refused, match="HF_MISMATCH"):
             first("once", name, "$", "other")

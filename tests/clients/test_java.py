@@ -128,7 +128,7 @@ def test_java_once_waits_out_an_outage(start, server, name):
     assert worker.line() == "paused"
     output("redis-cli", "-u", server("redis"), "client", "pause", "8000")
     assert worker("first") == "first"
-    assert output(HOLDFAST, "once", "-q", "--store", server("redis"), "--result", name, "false") == "first"
+    assert output(HOLDFAST, "once", "--keep=1d", "--store", server("redis"), "--result", name, "false") == "first"
 
 
 @slow

@@ -79,7 +79,7 @@ def check_kinds(url, prefix):
         release(*held)
         release(call("OK", "writer", "rw"), call("OK", "mutex", "b", "c"))
         if url.startswith("redlock"):
-            call("EUNSUPPORTED", "once", "job")
+            call("EUNSUPPORTED", "once", "job", keep=60_000)
             return
         held = [call("OK", "semaphore", "permits", limit=3, weight=2), call("OK", "mutex", "fair", fair=True)]
         call("BUSY", "semaphore", "permits", limit=3, weight=2)

@@ -56,13 +56,15 @@ static void a_pending_complete_outlives_its_handle(void **state)
     char                   result[] = "result";
     hf_error               err;
 
-    assert_status(HF_OK, hf_once(&lock, hooked.client, "n", once, HF_OPTIONS(.note = "kept"), NULL));
+    assert_status(
+        HF_OK, hf_once(&lock, hooked.client, "n", once != NULL ? once : FOR_A_DAY(), HF_OPTIONS(.note = "kept"), NULL));
     must_acquire(lock, HF_NOWAIT);
     hooked.hook = disk_is_full;
     assert_status(HF_EUNREACHABLE, hf_complete(lock, result, sizeof result, NULL));
     hf_free(lock);
     memset(result, 0, sizeof result);
-    assert_status(HF_OK, hf_once(&lock, hooked.other, "n", once, HF_OPTIONS(.note = "next"), NULL));
+    assert_status(
+        HF_OK, hf_once(&lock, hooked.other, "n", once != NULL ? once : FOR_A_DAY(), HF_OPTIONS(.note = "next"), NULL));
     hooked.hook = check_note;
     hooked_pass(50);
     assert_status(HF_DONE, hf_acquire(lock, HF_NOWAIT, NULL, &err));
@@ -199,7 +201,7 @@ static void a_store_gets_no_request_that_it_cannot_serve(void **state)
     hooked_reopen_without(HF_CAP_ONCE | HF_CAP_DETACH);
     hooked.hook = act_as_a_store_without_marks;
     assert_status(HF_EUNSUPPORTED, hf_attach(&lock, hooked.client, token, NULL, NULL));
-    assert_status(HF_EUNSUPPORTED, hf_once(&lock, hooked.client, "m", NULL, NULL, NULL));
+    assert_status(HF_EUNSUPPORTED, hf_once(&lock, hooked.client, "m", FOR_A_DAY(), NULL, NULL));
     lock = must_mutex(hooked.client, "m", NULL);
     must_acquire(lock, HF_NOWAIT);
     assert_status(HF_EUNSUPPORTED, hf_detach(lock, 0, token, NULL));
@@ -226,7 +228,7 @@ static void lose_reply_and_link(hf_request *request)
 
 static void assert_try_is_left_after(void (*hook)(hf_request *), const char *name)
 {
-    assert_status(HF_OK, hf_once(&lock, hooked.client, name, HF_ONCE_OPTIONS(.tries = 1), NULL, NULL));
+    assert_status(HF_OK, hf_once(&lock, hooked.client, name, FOR_A_DAY(.tries = 1), NULL, NULL));
     hooked.hook = hook;
     assert_status(HF_EUNREACHABLE, hf_acquire(lock, HF_NOWAIT, NULL, NULL));
     hooked_pass(2 * LEASE_MS);

@@ -45,7 +45,7 @@ static void do_once_through_a_token(hf_client *client)
     char     token[HF_TOKEN_SIZE];
     int      status;
 
-    assert_status(HF_OK, RETRIED(hf_once(&lock, client, "n", HF_ONCE_OPTIONS(.request = "r"), NULL, NULL)));
+    assert_status(HF_OK, RETRIED(hf_once(&lock, client, "n", FOR_A_DAY(.request = "r"), NULL, NULL)));
     assert_status(HF_OK, RETRIED(hf_acquire(lock, HF_NOWAIT, NULL, NULL)));
     assert_status(HF_OK, RETRIED(hf_detach(lock, 0, token, NULL)));
     assert_status(HF_OK, RETRIED(hf_attach(&attached, client, token, NULL, NULL)));

@@ -462,7 +462,7 @@ static void do_work(const char *name, const hf_once_options *options)
 {
     hf_lock *lock;
 
-    assert_status(HF_OK, hf_once(&lock, hooked.other, name, options, NULL, NULL));
+    assert_status(HF_OK, hf_once(&lock, hooked.other, name, options != NULL ? options : FOR_A_DAY(), NULL, NULL));
     must_acquire(lock, HF_NOWAIT);
     assert_status(HF_OK, hf_complete(lock, NULL, 0, NULL));
     hf_free(lock);

@@ -41,6 +41,9 @@ void       must_release(hf_lock *lock);
 void       must_close(hf_client *client);
 int        forget_mark(hf_client *client, const char *name, hf_error *err); /* returns the status of hf_forget() */
 
+/* The options of hf_once() for work that stays done as long as any test runs. */
+#define FOR_A_DAY(...) HF_ONCE_OPTIONS(.keep_ms = 86400000, __VA_ARGS__)
+
 /* Fails with both names of the statuses, and err's text when err is not NULL. */
 #define assert_status(expected, seen) status_check((expected), (seen), NULL, __FILE__, __LINE__)
 #define assert_status_err(expected, seen, err) status_check((expected), (seen), (err), __FILE__, __LINE__)

@@ -12,7 +12,6 @@ export interface StoreOptions {
   watchdog?: number;
   /**
    * Makes `open()` reject with `HF_EUNSUPPORTED` if the store excludes no other machine, as with SQLite and `memory:`.
-   * Set it in production, so that a missing `HOLDFAST_STORE` does not give each machine its own locks.
    */
   shared?: boolean;
   /**
@@ -80,11 +79,11 @@ export interface SemaphoreOptions extends LockOptions {
   weight?: number;
 }
 
-/** The options of `Store.once()`. Times are in milliseconds. */
+/** The options of `Store.once()`, which needs `keep` or `every`. Times are in milliseconds. */
 export interface OnceOptions extends LockOptions {
   /**
-   * How long the work stays done. After this time, a call runs the work again. The default is a day, and the least is
-   * 100. With `every`, a mark always outlasts its period, and this option can only make it last longer.
+   * How long the work stays done. After this time, a call runs the work again. It is from 100 to 366 days, and is
+   * needed without `every`. With `every`, a mark always outlasts its period, and this option can only make it longer.
    */
   keep?: number;
   /**

@@ -43,10 +43,10 @@ type AcquireOptions = LockOptions & { limit?: number; request_sha256?: string; e
  * starts its agent and connects on its first use, so that a service can start while its store is down.
  *
  * @param url such as `redis://host` or `postgresql://host/shop`, or `memory:` in unit tests. By default it is
- *   `$HOLDFAST_STORE`, or else the one in /etc/holdfast/store, or else a local file, which excludes no other machine
- * @throws HoldfastError `HF_EINVALID` for a bad URL or option, `HF_EUNREACHABLE` or `HF_EREFUSED` from the store,
- *   `HF_EUNSUPPORTED` if `shared` is set and the store is local, and `HF_EAGENT` if the agent cannot be started or is
- *   too old
+ *   `$HOLDFAST_STORE`, or else the one in /etc/holdfast/store. On one machine, `sqlite:` is the user's local file
+ * @throws HoldfastError `HF_EINVALID` for a missing or bad URL or a bad option, `HF_EUNREACHABLE` or `HF_EREFUSED`
+ *   from the store, `HF_EUNSUPPORTED` if `shared` is set and the store is local, and `HF_EAGENT` if the agent cannot be
+ *   started or is too old
  */
 export async function open(url?: string, options: StoreOptions = {}): Promise<Store> {
   const { lazy = false, shared = false, ...forAgent } = options ?? {};
@@ -237,8 +237,9 @@ export class Store {
 
   /**
    * Runs `work` under the mutex of a name, unless the work has succeeded before. If another caller is running the work,
-   * the call waits for that run. A success leaves a mark in the store, by default for a day. Work that rejects, loses
-   * its lock, or returns after the option `signal` has aborted gets no mark, so the next caller runs it again.
+   * the call waits for that run. A success leaves a mark in the store, which lasts for `keep` or for the period of
+   * `every`. One of the two is needed. Work that rejects, loses its lock, or returns after the option `signal` has
+   * aborted gets no mark, so the next caller runs it again.
    *
    * If the store fails just after the work, the call tries for up to 30 s to write the mark. The work may run again if
    * no try succeeds, or if the process dies first. `transaction()` with a key has no such gap.

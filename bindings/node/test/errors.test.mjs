@@ -83,8 +83,11 @@ test(
   notOnWindows('Windows has no sh'),
   async () => {
     const store = await openThrough(`'${AGENT}' serve | sed -u 's/"request_sha256"/"unknown"/'`, 'memory:');
-    await assert.rejects(store.once('a', assert.fail, { request: '' }), { code: 'HF_EAGENT', message: /too old/ });
-    assert.equal(await store.once('a', () => 1), 1);
+    await assert.rejects(store.once('a', assert.fail, { keep: 60_000, request: '' }), {
+      code: 'HF_EAGENT',
+      message: /too old/,
+    });
+    assert.equal(await store.once('a', () => 1, { keep: 60_000 }), 1);
     store.close();
   },
 );

@@ -17,12 +17,12 @@ test('only an unattended lease survives synchronous work', async () => {
     return 'done';
   };
   const unattended = await store.lock('unattended', { lease: LONG, unattended: true });
-  assert.equal(await store.once('job', work, { lease: LONG, unattended: true }), 'done');
+  assert.equal(await store.once('job', work, { keep: 60_000, lease: LONG, unattended: true }), 'done');
   assert.equal(attended.left, 0);
   await rival.withLock('attended', () => {});
   assert.equal(await rival.tryLock('unattended'), undefined);
   await unattended.release();
-  assert.equal(await rival.once('job', assert.fail), 'done');
+  assert.equal(await rival.once('job', assert.fail, { keep: 60_000 }), 'done');
 });
 
 test('an unattended lease still ends', async () => {
@@ -32,8 +32,8 @@ test('an unattended lease still ends', async () => {
     assert.equal(grant.left, 0);
     assert.equal(grant.signal.reason.code, 'HF_LOST');
   };
-  await assert.rejects(store.once('job', work, { lease: 1000, unattended: true }), { code: 'HF_LOST' });
-  assert.equal(await store.once('job', () => 'again'), 'again');
+  await assert.rejects(store.once('job', work, { keep: 60_000, lease: 1000, unattended: true }), { code: 'HF_LOST' });
+  assert.equal(await store.once('job', () => 'again', { keep: 60_000 }), 'again');
 });
 
 test('unattended needs a fixed lease', async () => {

@@ -68,7 +68,7 @@ test('callers count while they wait, and then by their outcome', async (t) => {
 
 test('the answer of a mark is no acquire', async (t) => {
   const store = await openFor(t);
-  const pay = (request) => store.once('order', () => {}, { request });
+  const pay = (request) => store.once('order', () => {}, { keep: 60_000, request });
   await Promise.all([pay('a'), pay('a')]);
   await assert.rejects(pay('b'), { code: 'HF_MISMATCH' });
   await expectLines(store, 'acquires_total{outcome="acquired"} 1', 'acquires_total{outcome="failed"} 0');

@@ -39,7 +39,7 @@ describe('work that awaits its own lock gets an error', options, () => {
   }
 
   test('in once()', async () => {
-    const outer = store.once('once', () => store.once('once', assert.fail));
+    const outer = store.once('once', () => store.once('once', assert.fail, { keep: 60_000 }), { keep: 60_000 });
     await assert.rejects(outer, { code: 'HF_WOULD_DEADLOCK' });
   });
 });

@@ -71,7 +71,8 @@ test('once refuses a result that JSON would change, for all callers alike', asyn
   const store = await open('memory:');
   for (const [i, value] of [NaN, { mean: Infinity }, [new Date(NaN)], { pdf: Buffer.from('a') }].entries()) {
     const refusal = { code: 'HF_RESULT_LOST', message: /json: true/ };
-    for (const work of [() => value, assert.fail]) await assert.rejects(store.once(`changed-${i}`, work), refusal);
+    for (const work of [() => value, assert.fail])
+      await assert.rejects(store.once(`changed-${i}`, work, { keep: 60_000 }), refusal);
   }
   store.close();
 });
@@ -80,9 +81,13 @@ test('with the option json, every caller gets the same copy', async () => {
   const store = await open('memory:');
   const value = { id: 5n, mean: NaN, total: { toJSON: () => '19.90' } };
   for (const work of [() => value, assert.fail]) {
-    assert.deepEqual(await store.once('json', work, { json: true }), { id: '5', mean: null, total: '19.90' });
+    assert.deepEqual(await store.once('json', work, { keep: 60_000, json: true }), {
+      id: '5',
+      mean: null,
+      total: '19.90',
+    });
   }
-  await assert.rejects(store.once('json', assert.fail, { json: 'yes' }), { code: 'HF_EINVALID' });
+  await assert.rejects(store.once('json', assert.fail, { keep: 60_000, json: 'yes' }), { code: 'HF_EINVALID' });
   store.close();
 });
 

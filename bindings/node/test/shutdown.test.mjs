@@ -37,20 +37,24 @@ test('a shutdown withdraws waits, lets work write its mark, and reaps the agent'
   const waiter = assert.rejects(store.lock('busy'), { code: 'HF_ECLOSED' });
   await until(async () => (await countClaims()) === 2);
   let shutdown;
-  const result = await store.once('job', async ({ signal }) => {
-    assert.equal((await rival.holders('job'))[0].pid, process.pid);
-    shutdown = store.shutdown(patient);
-    await waiter;
-    await assert.rejects(store.lock('new'), { code: 'HF_ECLOSED' });
-    await sleep(100);
-    assert.equal((await rival.holders('job')).length, 1);
-    return signal.aborted ? 'aborted' : 'finished';
-  });
+  const result = await store.once(
+    'job',
+    async ({ signal }) => {
+      assert.equal((await rival.holders('job'))[0].pid, process.pid);
+      shutdown = store.shutdown(patient);
+      await waiter;
+      await assert.rejects(store.lock('new'), { code: 'HF_ECLOSED' });
+      await sleep(100);
+      assert.equal((await rival.holders('job')).length, 1);
+      return signal.aborted ? 'aborted' : 'finished';
+    },
+    { keep: 60_000 },
+  );
   await shutdown;
   assert.equal(result, 'finished');
   assert.equal(processExists(agent), false);
   assert.equal(await countClaims(), 1);
-  assert.equal(await rival.once('job', assert.fail, { wait: 0 }), 'finished');
+  assert.equal(await rival.once('job', assert.fail, { keep: 60_000, wait: 0 }), 'finished');
   await store.shutdown();
   await busy.release();
 });
@@ -114,11 +118,13 @@ test('interrupted work keeps its lock until it returns, and is not marked done',
     assert.equal(signal.reason, stopping.signal.reason);
     assert.equal((await store.holders('job')).length, 1);
   };
-  await assert.rejects(store.once('job', work, { signal: stopping.signal }), (error) => {
+  await assert.rejects(store.once('job', work, { keep: 60_000, signal: stopping.signal }), (error) => {
     return error === stopping.signal.reason;
   });
-  await assert.rejects(store.once('job', assert.fail, { signal: stopping.signal }), { name: 'AbortError' });
-  assert.equal(await store.once('job', () => 'again'), 'again');
+  await assert.rejects(store.once('job', assert.fail, { keep: 60_000, signal: stopping.signal }), {
+    name: 'AbortError',
+  });
+  assert.equal(await store.once('job', () => 'again', { keep: 60_000 }), 'again');
 });
 
 test('one interrupt ends a crowd of waits, without a warning', async (t) => {

@@ -47,22 +47,24 @@ test('a signal ends only the wait', async () => {
 
 test('once keeps the result of a success', async () => {
   await rejects(
-    store.once('fails', () => assert.fail(), { tries: 1 }),
+    store.once('fails', () => assert.fail(), { keep: 60_000, tries: 1 }),
     'ERR_ASSERTION',
   );
-  await rejects(store.once('fails', assert.fail, { tries: 1 }), 'HF_GAVE_UP');
+  await rejects(store.once('fails', assert.fail, { keep: 60_000, tries: 1 }), 'HF_GAVE_UP');
   const values = [undefined, null, '', { a: [1] }, Buffer.from('\x1eholdfast:json\n1')];
   for (const [i, value] of values.entries()) {
-    for (const work of [() => value, assert.fail]) assert.deepEqual(await store.once(`value-${i}`, work), value);
+    for (const work of [() => value, assert.fail])
+      assert.deepEqual(await store.once(`value-${i}`, work, { keep: 60_000 }), value);
   }
-  for (const work of [() => new Map(), assert.fail]) await rejects(store.once('map', work), 'HF_RESULT_LOST');
+  for (const work of [() => new Map(), assert.fail])
+    await rejects(store.once('map', work, { keep: 60_000 }), 'HF_RESULT_LOST');
   assert.equal(await store.once('day', (grant) => grant.period, { every: 'day', period: '2020-02-29' }), '2020-02-29');
 });
 
 test('work that a loss has cut short is not done', async () => {
   const work = ({ signal }) => sleep(1e6, 0, { signal }).catch(() => {});
-  await rejects(store.once('cut', work, { lease: 1000 }), 'HF_LOST');
-  assert.equal(await store.once('cut', () => 1), 1);
+  await rejects(store.once('cut', work, { keep: 60_000, lease: 1000 }), 'HF_LOST');
+  assert.equal(await store.once('cut', () => 1, { keep: 60_000 }), 1);
 });
 
 test('close ends waits and grants', async () => {
@@ -118,14 +120,14 @@ test('semaphore() and once() refuse what is not an object of options', async () 
   }
   assert.deepEqual(await store.holders('misplaced permits'), []);
   await store.semaphore('misplaced permits', 3, null);
-  assert.equal(await store.once('misplaced job', () => 1, false), 1);
+  await assert.rejects(store.once('misplaced job', work, false), { code: 'HF_EINVALID', message: /`keep` or `every`/ });
 });
 
 test('work that returns after its signal has aborted is not done', async () => {
   const stopping = new AbortController();
-  const stopped = store.once('half a job', () => stopping.abort(), { signal: stopping.signal });
+  const stopped = store.once('half a job', () => stopping.abort(), { keep: 60_000, signal: stopping.signal });
   await assert.rejects(stopped, { name: 'AbortError' });
-  assert.equal(await store.once('half a job', () => 'whole'), 'whole');
+  assert.equal(await store.once('half a job', () => 'whole', { keep: 60_000 }), 'whole');
   await assert.rejects(store.lock('a', { interrupt: stopping.signal }), { code: 'HF_EINVALID', message: /removed/ });
 });
 
@@ -149,9 +151,9 @@ test('a timeout that may have stopped the work names the option wait', async () 
 
 test('a request may have any size', async () => {
   const body = 'x'.repeat(5e6);
-  assert.equal(await store.once('hook', () => 1, { request: body }), 1);
-  assert.equal(await store.once('hook', () => 2, { request: Buffer.from(body) }), 1);
-  await rejects(store.once('hook', assert.fail, { request: `${body}y` }), 'HF_MISMATCH');
+  assert.equal(await store.once('hook', () => 1, { keep: 60_000, request: body }), 1);
+  assert.equal(await store.once('hook', () => 2, { keep: 60_000, request: Buffer.from(body) }), 1);
+  await rejects(store.once('hook', assert.fail, { request: `${body}y` }, { keep: 60_000 }), 'HF_MISMATCH');
 });
 
 test('oversize names are refused before the store is asked, and only their beginning is quoted', async () => {

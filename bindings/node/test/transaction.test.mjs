@@ -58,7 +58,7 @@ test('the wait for the lock ends, and nothing begins', async () => {
 });
 
 test('once refuses a request that UTF-8 would merge with another', async () => {
-  await assert.rejects(store.once('request', never, { request: '\ud800' }), { code: 'HF_EINVALID' });
+  await assert.rejects(store.once('request', never, { keep: 60_000, request: '\ud800' }), { code: 'HF_EINVALID' });
 });
 
 test('a key that is undefined is refused', async () => {

@@ -123,7 +123,7 @@ def test_a_loop_without_readers_gets_threads_that_end(local, name):
         assert len(reader_threads()) >= 2
         cancelled.cancel()
         await asyncio.wait([cancelled])
-        async with local.once(name + "job"):
+        async with local.once(name + "job", keep=3600):
             assert not waiter.done()
         await waiter
         await until_async(lambda: not reader_threads())

@@ -39,8 +39,8 @@ async def async_generator():
 @in_loop
 async def test_work_that_would_run_later_is_refused(local, name, kind, function):
     with pytest.raises(TypeError, match="after the release"):
-        getattr(local, kind)(name)(function)()
-    with local.once(name, timeout=0) as job:
+        (local.lock(name) if kind == "lock" else local.once(name, keep=3600))(function)()
+    with local.once(name, timeout=0, keep=3600) as job:
         assert not job.done
 
 
@@ -57,7 +57,7 @@ def test_names_and_requests_from_arguments(local):
     calls = []
 
     class Shop:
-        @local.once(lambda order: f"charge:{order}", request=lambda cents: str(cents))
+        @local.once(lambda order: f"charge:{order}", request=lambda cents: str(cents), keep=3600)
         @local.lock(lambda *args, **kwargs: "shop")
         def charge(self, order, cents=5):
             calls.append(bool(local.holder("shop")))
@@ -76,13 +76,13 @@ def test_an_argument_does_not_replace_the_default_of_a_name(local):
         return cents
 
     for tenant, cents in ("north", 1), ("south", 2):
-        assert local.once(lambda order, *, prefix=tenant: f"{prefix}:{order}")(bill)(7, cents) == cents
-        captured = local.once(lambda order, prefix=tenant: f"{prefix}:{order}")(bill)
+        assert local.once(lambda order, *, prefix=tenant: f"{prefix}:{order}", keep=3600)(bill)(7, cents) == cents
+        captured = local.once(lambda order, prefix=tenant: f"{prefix}:{order}", keep=3600)(bill)
         assert captured(7) == cents
         with pytest.raises(TypeError, match=r"\*, prefix="):
             captured(7, 500)
     for stand_in in lambda order, amount=5: f"a:{amount}", lambda order, amount=None: f"b:{amount}":
-        assert [local.once(stand_in)(bill)(7, cents) for cents in (1, 2)] == [1, 2]
+        assert [local.once(stand_in, keep=3600)(bill)(7, cents) for cents in (1, 2)] == [1, 2]
 
 
 def test_braces_are_literal(local):
@@ -94,18 +94,18 @@ def test_braces_are_literal(local):
 
 @pytest.mark.parametrize("value", [{"id": [7, None]}, "größe\udcff", "", False, 0, 1.5, b"{}", b"\x1eholdfast:json\n1"])
 def test_each_call_returns_the_same_value(local, name, value):
-    work = local.once(name)([value].pop)
+    work = local.once(name, keep=3600)([value].pop)
     assert repr(work()) == repr(work()) == repr(value)
 
 
 def test_the_first_caller_gets_the_stored_form_too(local, name):
-    work = local.once(name)([OrderedDict(a=(HTTPStatus.OK,))].pop)
+    work = local.once(name, keep=3600)([OrderedDict(a=(HTTPStatus.OK,))].pop)
     assert repr(work()) == repr(work()) == "{'a': (200,)}"
 
 
 @pytest.mark.parametrize("value", [object(), bytes(65537)], ids=["object", "large"])
 def test_work_is_done_even_if_its_result_cannot_be_stored(local, name, value, caplog):
-    work = local.once(name)([value].pop)
+    work = local.once(name, keep=3600)([value].pop)
     assert work() is value and "could not be stored" in caplog.text
     with pytest.raises(holdfast.ResultLost, match="is done"):
         work()
@@ -122,7 +122,7 @@ def test_a_generator_that_a_job_returns_runs_in_the_job(local, name):
     def receipts():
         yield bool(local.holder(name))
 
-    work = local.once(name)([receipts()].pop)
+    work = local.once(name, keep=3600)([receipts()].pop)
     assert work() == work() == [True]
 
 
@@ -142,5 +142,5 @@ def test_a_lazy_result_is_refused(local, name, lazy):
 
 
 def test_a_function_keeps_a_hash_tag_literal(local):
-    migrate = local.once(lambda: "{tenant}:schema")(lambda tenant: tenant)
+    migrate = local.once(lambda: "{tenant}:schema", keep=3600)(lambda tenant: tenant)
     assert migrate("a") == migrate("b") == "a"

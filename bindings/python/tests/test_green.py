@@ -40,8 +40,8 @@ with store.fair("f") as lock:
         green.sleep(0.01)
 assert lock.acquire(False) and holdfast.metrics().value("holdfast_client_prefix_waits_total", prefix="f") == 4
 
-with store.once("job", force=True):
-    forced = green.spawn(store.once("job", force=True)(lambda: "again"))
+with store.once("job", force=True, keep=3600):
+    forced = green.spawn(store.once("job", force=True, keep=3600)(lambda: "again"))
     green.sleep(0.05)
 assert join(forced) == "again"
 

@@ -59,7 +59,7 @@ def memory():
 
 @pytest.mark.parametrize("kind", ["lock", "all", "once"])
 def test_an_interrupted_with_statement_holds_nothing(memory, name, kind):
-    lock = memory.all(name + "b", name) if kind == "all" else getattr(memory, kind)(name)
+    lock = {"lock": memory.lock(name), "all": memory.all(name + "b", name), "once": memory.once(name, keep=3600)}[kind]
     for step in interruptions(lambda: enter_and_leave(lock)):
         assert not memory.holder(name) and not memory.holder(name + "b"), step
         forget(memory, name)

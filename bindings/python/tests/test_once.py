@@ -16,21 +16,21 @@ from support import BUILD, PATIENCE, in_loop, until, until_async, waiting
 
 def test_later_callers_get_the_first_result(store, other, name):
     result = bytes(range(256)) * 256
-    with store.once(name, request=b"a\0b") as job:
+    with store.once(name, request=b"a\0b", keep=3600) as job:
         assert not job.done
         assert job.fence > 0
         job.result = result
-    with other.once(name, request=b"a\0b") as job:
+    with other.once(name, request=b"a\0b", keep=3600) as job:
         assert (job.done, job.result, job.done_by.pid) == (True, result, os.getpid())
     with pytest.raises(holdfast.Mismatch):
-        other.once(name, request=b"a\x00c").__enter__()
+        other.once(name, request=b"a\x00c", keep=3600).__enter__()
 
 
 @in_loop
 async def test_the_next_task_takes_over_after_a_failure(store, name):
     calls = []
 
-    @store.once(name)
+    @store.once(name, keep=3600)
     async def work():
         calls.append(None)
         if len(calls) == 1:
@@ -44,12 +44,12 @@ async def test_the_next_task_takes_over_after_a_failure(store, name):
 def test_threads_share_a_decorator(local, name):
     calls = []
     with ThreadPoolExecutor(8) as pool:
-        assert set(pool.map(local.once(name)(calls.append), range(30))) == {b""}
+        assert set(pool.map(local.once(name, keep=3600)(calls.append), range(30))) == {b""}
     assert len(calls) == 1
 
 
 def test_failures_and_exits_count_as_tries(local, name):
-    once = local.once(name, tries=2)
+    once = local.once(name, tries=2, keep=3600)
     for error in KeyError, SystemExit:
         with pytest.raises(error), once:
             raise error
@@ -58,9 +58,9 @@ def test_failures_and_exits_count_as_tries(local, name):
 
 
 def test_a_lost_job_is_not_marked(local, name):
-    with pytest.raises(holdfast.LockLost), local.once(name):
+    with pytest.raises(holdfast.LockLost), local.once(name, keep=3600):
         local.break_lock(name)
-    with local.once(name) as job:
+    with local.once(name, keep=3600) as job:
         assert not job.done
 
 
@@ -83,7 +83,7 @@ def test_the_zone_and_the_offset(local, name, zone):
     with local.once(name, every="day", zone=zone, offset=timedelta(hours=now.hour - 12)) as job:
         assert job.period == str(now.date())
     with pytest.raises(ValueError, match="every"):
-        local.once(name, zone=zone)
+        local.once(name, zone=zone, keep=3600)
 
 
 def test_force_runs_done_work_again(store, name):
@@ -96,13 +96,13 @@ def test_force_runs_done_work_again(store, name):
     async def work_async():
         return work()
 
-    assert [store.once(name, force=force)(work)() for force in (False, False, True, False)] == [1, 1, 2, 2]
-    assert asyncio.run(store.once(name, force=True)(work_async)()) == 3
+    assert [store.once(name, force=force, keep=3600)(work)() for force in (False, False, True, False)] == [1, 1, 2, 2]
+    assert asyncio.run(store.once(name, force=True, keep=3600)(work_async)()) == 3
 
 
 def test_force_ends_no_run(store, other, name):
-    with store.once(name), pytest.raises(holdfast.Busy):
-        other.once(name, force=True, timeout=0.2).__enter__()
+    with store.once(name, keep=3600), pytest.raises(holdfast.Busy):
+        other.once(name, force=True, timeout=0.2, keep=3600).__enter__()
 
 
 def queued(store):
@@ -116,26 +116,30 @@ def test_force_waits_in_line(local, name, awaited):
     async def work():
         return "again"
 
-    forced = local.once(name, force=True, fair=True, timeout=PATIENCE)
-    with holdfast.Store(local.url) as other, ThreadPoolExecutor() as pool, local.once(name, fair=True) as job:
+    forced = local.once(name, force=True, fair=True, timeout=PATIENCE, keep=3600)
+    with (
+        holdfast.Store(local.url) as other,
+        ThreadPoolExecutor() as pool,
+        local.once(name, fair=True, keep=3600) as job,
+    ):
         job.result = "first"
         first = pool.submit(asyncio.run, forced(work)()) if awaited else pool.submit(forced(lambda: "again"))
         until(lambda: queued(local) == 1)
-        later = pool.submit(other.once(name, fair=True, timeout=PATIENCE)(lambda: "not forced"))
+        later = pool.submit(other.once(name, fair=True, timeout=PATIENCE, keep=3600)(lambda: "not forced"))
         until(lambda: queued(local) == 2)
     assert first.result() == later.result() == "again"
 
 
 @in_loop
 async def test_a_cancelled_force_leaves_the_line_and_the_mark(store, other, name):
-    async with store.once(name) as job:
-        forced = asyncio.create_task(other.once(name, force=True).__aenter__())
+    async with store.once(name, keep=3600) as job:
+        forced = asyncio.create_task(other.once(name, force=True, keep=3600).__aenter__())
         await until_async(lambda: waiting(other))
         forced.cancel()
         await asyncio.wait([forced])
         assert forced.cancelled() and not waiting(other)
         job.result = "first"
-    assert other.once(name)(lambda: "second")() == "first"
+    assert other.once(name, keep=3600)(lambda: "second")() == "first"
 
 
 def test_a_signal_or_a_close_ends_the_wait_of_force(local, name, python):
@@ -147,11 +151,11 @@ def test_a_signal_or_a_close_ends_the_wait_of_force(local, name, python):
         for action in lambda: os.kill(os.getpid(), signal.SIGINT), store.close:
             threading.Thread(target=when_waiting, args=[action]).start()
             try:
-                store.once(name, force=True).__enter__()
+                store.once(name, force=True, keep=3600).__enter__()
             except BaseException as error:
                 print(type(error).__name__)
         """
-    with local.once(name):
+    with local.once(name, keep=3600):
         assert python(None, code).communicate(timeout=PATIENCE)[0].split() == ["KeyboardInterrupt", "Closed"]
 
 

@@ -42,9 +42,9 @@ def begin_outage(redis_url, store):
 
 
 def test_the_mark_outlasts_a_short_outage(store, begin_outage, name):
-    with store.once(name):
+    with store.once(name, keep=3600):
         begin_outage()
-    with store.once(name, timeout=0) as job:
+    with store.once(name, timeout=0, keep=3600) as job:
         assert job.done
 
 
@@ -57,5 +57,5 @@ async def test_the_mark_of_a_task_outlasts_a_short_outage(store, begin_outage, n
 
 
 def test_the_wait_for_the_mark_ends_with_the_lease(store, begin_outage, name):
-    with pytest.raises((holdfast.StoreError, holdfast.LockLost)), store.once(name, lease=1):
+    with pytest.raises((holdfast.StoreError, holdfast.LockLost)), store.once(name, lease=1, keep=3600):
         begin_outage(lasts=True)

@@ -36,7 +36,7 @@ def holding_in_a_stack(lock):
 @pytest.mark.parametrize("kind", ["lock", "reentrant", "once"])
 @pytest.mark.parametrize("stale_first", [False, True])
 def test_a_block_releases_its_own_grant_on_any_thread(local, name, hold, kind, stale_first):
-    lock = local.once(name) if kind == "once" else local.lock(name, reentrant=kind == "reentrant")
+    lock = local.once(name, keep=3600) if kind == "once" else local.lock(name, reentrant=kind == "reentrant")
     stale, successor = hold(lock), hold(lock)
     with ThreadPoolExecutor(1) as one, ThreadPoolExecutor(1) as two:
         first = one.submit(next, stale).result()

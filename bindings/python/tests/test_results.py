@@ -40,7 +40,9 @@ def replay(form):
 
 
 def command(store, *arguments):
-    return subprocess.run([BUILD / "cli/holdfast", "once", "--store", store.url, *arguments], capture_output=True)
+    return subprocess.run(
+        [BUILD / "cli/holdfast", "once", "--keep=1h", "--result", "--store", store.url, *arguments], capture_output=True
+    )
 
 
 @pytest.mark.parametrize("vector", VECTORS["results"], ids=lambda vector: vector["name"])
@@ -64,14 +66,16 @@ def test_a_value_that_would_change(db, local, name, expression):
     with pytest.raises(holdfast.InvalidArgument, match="rolled back"):
         holdfast.once_in(db, name)(lambda: value)()
     assert not db.execute("SELECT * FROM holdfast_done").fetchall()
-    assert local.once(name)(lambda: value)() is value
+    assert local.once(name, keep=3600)(lambda: value)() is value
     with pytest.raises(holdfast.ResultLost):
-        replay(local.once(name))
+        replay(local.once(name, keep=3600))
 
 
 @pytest.mark.parametrize("value", [(), ((), [(1,)], "[ "), ({"id": UUID(int=1)}, 402), ["[ 1]", []]], ids=repr)
 def test_tuples_and_lists_stay_apart(local, name, value):
-    assert repr(local.once(name)(lambda: value)()) == repr(replay(local.once(name))) == repr(value)
+    assert (
+        repr(local.once(name, keep=3600)(lambda: value)()) == repr(replay(local.once(name, keep=3600))) == repr(value)
+    )
 
 
 @pytest.mark.parametrize("text", [b"[ 1, 2 ]", b"[\n 1,\n 2\n]", b"[  1,2]"])
@@ -99,11 +103,11 @@ def test_a_row_may_hold_more_than_the_store(db, local, name):
 @pytest.mark.parametrize("length", [FULL, FULL + 1])
 def test_a_result_that_the_command_has_cut_is_lost(local, name, length):
     async def result():
-        async with local.once(name) as job:
+        async with local.once(name, keep=3600) as job:
             return job.result
 
     command(local, name, "--", "head", "-c", str(length), "/dev/zero").check_returncode()
-    for read in lambda: replay(local.once(name)), lambda: asyncio.run(result()):
+    for read in lambda: replay(local.once(name, keep=3600)), lambda: asyncio.run(result()):
         if length == FULL:
             assert read() == bytes(FULL)
         else:

@@ -4,7 +4,6 @@
 import asyncio
 import os
 import pickle
-import tempfile
 import threading
 import time
 from datetime import datetime
@@ -15,10 +14,8 @@ from freezegun import freeze_time
 import holdfast
 from support import PATIENCE
 
-NOBODY = 65534
 
-
-@holdfast.once("made at import")
+@holdfast.once("made at import", keep=3600)
 def first(value):
     return value
 
@@ -39,19 +36,6 @@ def test_existing_locks_follow_the_default_store(holdfast_store, reentrant):
         assert holdfast_store.lock("a", reentrant=reentrant).acquire(False) == reentrant
 
 
-@pytest.fixture
-def state_folder(monkeypatch):
-    """Move the default file. That of root cannot be moved, so root acts as another user."""
-    user = os.geteuid()
-    os.seteuid(user or NOBODY)
-    try:
-        with tempfile.TemporaryDirectory(dir="/tmp") as folder:
-            monkeypatch.setenv("XDG_STATE_HOME", folder)
-            yield folder
-    finally:
-        os.seteuid(user)
-
-
 def test_the_store_file_names_the_default(monkeypatch, tmp_path):
     monkeypatch.setenv("HOLDFAST_STORE", "")
     monkeypatch.setenv("HOLDFAST_STORE_FILE", str(tmp_path / "store"))
@@ -63,15 +47,13 @@ def test_the_store_file_names_the_default(monkeypatch, tmp_path):
 
 
 @pytest.mark.skipif(os.path.lexists("/etc/holdfast/store"), reason="it would use this machine's store")
-def test_an_empty_variable_warns(monkeypatch, state_folder):
+def test_a_store_must_be_named(monkeypatch):
     monkeypatch.setenv("HOLDFAST_STORE", "")
-    with pytest.warns(RuntimeWarning, match="HOLDFAST_STORE is set but empty"), holdfast.Store() as store:
-        assert store.lock("a").acquire(False) and state_folder in store.url
-    holdfast.Store("memory:").close()
+    with pytest.raises(holdfast.InvalidArgument, match="HOLDFAST_STORE is set but empty"):
+        holdfast.Store()
     monkeypatch.delenv("HOLDFAST_STORE")
-    holdfast.Store().close()
-    with pytest.warns(RuntimeWarning, match="URL is empty"):
-        holdfast.Store("").close()
+    with pytest.raises(holdfast.InvalidArgument, match="HOLDFAST_STORE=sqlite:"):
+        holdfast.Store("", lazy=True).lock("a", timeout=3600).acquire()
 
 
 @pytest.mark.parametrize("acquire", [lambda lock: lock.acquire(), lambda lock: asyncio.run(lock.acquire_async())])

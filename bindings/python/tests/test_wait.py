@@ -9,11 +9,11 @@ from support import PATIENCE, in_loop
 
 def test_all_some_or_given_up(store, other, name):
     names = [f"{name}/{number}" for number in range(3)]
-    other.once(names[0])(lambda: None)()
+    other.once(names[0], keep=3600)(lambda: None)()
     with pytest.raises(holdfast.Busy, match="1 of 3 done"):
         store.wait(*names, timeout=0.1)
     with pytest.raises(ZeroDivisionError):
-        other.once(names[1], tries=1)(lambda: 1 / 0)()
+        other.once(names[1], tries=1, keep=3600)(lambda: 1 / 0)()
     with pytest.raises(holdfast.GaveUp, match=names[1]):
         store.wait(names, timeout=PATIENCE)
     store.wait(iter(names), count=1, timeout=0)

@@ -17,12 +17,10 @@
 #define CONFIRM_MAX_MS 30000 /* longest wait for a store that has not answered a completion */
 #define CONFIRM_STEP_MS 250
 
-/* The default --keep makes a daily job skip every other day, so that skip is reported even without a terminal. */
 static int report_done(struct run *run, const hf_error *err, const char *holder, const char *left)
 {
     const struct run_options *options = &run->options;
-    bool                      by_default = options->keep_ms == 0 && options->every == NULL;
-    bool                      tells = options->verbose || (!options->quiet && (by_default || isatty(STDERR_FILENO)));
+    bool                      tells = options->verbose || (!options->quiet && isatty(STDERR_FILENO));
     hf_period                 period = once_period(run);
 
     if (lost_output(&err->holder) && !options->result) {
@@ -32,8 +30,8 @@ static int report_done(struct run *run, const hf_error *err, const char *holder,
     if (tells && options->every != NULL)
         log_message("%s was already done for %s %s in store %s", run->escaped_name, period.label, holder, run->store);
     else if (tells)
-        log_message("%s was already done %s; remembered for another %s in store %s%s", run->escaped_name, holder, left,
-                    run->store, by_default ? "; skipped under the default --keep (a periodic job needs --every)" : "");
+        log_message("%s was already done %s; remembered for another %s in store %s", run->escaped_name, holder, left,
+                    run->store);
     return options->result ? result_print(run, &err->holder) : CODE_OK;
 }
 

@@ -16,23 +16,30 @@
 #define FLUSH_STEP_MS 50
 #define TRAILING_MS 250 /* the tee of `exec > >(tee log)` writes just after the shell's exit */
 
+bool result_needs_relay(const struct run_options *options)
+{
+    return options->mode == MODE_ONCE && (options->result || !isatty(STDOUT_FILENO));
+}
+
 size_t result_collect(struct run *run)
 {
-    int length = run->options.no_result ? 0 : relay_record(&run->relay);
+    int length = run->relay.page != NULL ? relay_record(&run->relay) : 0;
 
-    if (length >= 0 && length < HF_RESULT_MAX)
+    if (!run->options.result)
+        return 0;
+    if (length > 0 && length < HF_RESULT_MAX)
         return (size_t)length;
     hf_period period = once_period(run);
     full_result_forget(run->client, period.name, getpid());
-    if (length == HF_RESULT_MAX)
+    if (length == 0 || length == HF_RESULT_MAX)
         full_result_mark_whole(run->client, period.name, getpid(),
                                MAX(run->options.keep_ms, period.end_ms - clock_epoch_ms()));
     else if (length < 0)
         log_message("the relay process was killed or stopped, so the result of %s is cut", run->escaped_name);
-    else if (run->options.result || run->options.verbose)
+    else
         log_message("the output of %s is over 64 KiB, so its result is cut; a later --result exits with %d",
                     run->escaped_name, CODE_CUT);
-    return HF_RESULT_MAX;
+    return length == 0 ? 0 : HF_RESULT_MAX;
 }
 
 static bool output_has_reader(void)
@@ -56,14 +63,15 @@ static int await_file(struct run *run)
 
 int result_find_loss(struct run *run, struct outcome *outcome, size_t *length)
 {
-    if (run->options.no_result)
+    if (run->relay.page == NULL)
         return 0;
     bool has_reader = output_has_reader();
     int  error = has_reader ? relay_flush(&run->relay, &run->signals, 0) : await_file(run);
     outcome->ended = outcome->ended || error == EINTR;
     if (error == 0 || (has_reader && error != EIO)) /* a reader may be slow, or close early */
         return 0;
-    *length = MAX(*length, (size_t)run->relay.page->length);
+    if (run->options.result)
+        *length = MAX(*length, (size_t)run->relay.page->length);
     return error;
 }
 
@@ -83,6 +91,14 @@ int result_check_output(int error)
     return CODE_SYSTEM;
 }
 
+static int report_missing(const struct run *run)
+{
+    log_message("%s is done, but that run has stored no result; give --result to every call, and repeat this work "
+                "with --force, or accept it with -E %d=0",
+                run->escaped_name, CODE_CUT);
+    return CODE_CUT;
+}
+
 /* No lock is held, so a signal may end this process while it waits for the reader. */
 int result_print(struct run *run, const hf_holder *writer)
 {
@@ -93,8 +109,10 @@ int result_print(struct run *run, const hf_holder *writer)
     sigprocmask(SIG_SETMASK, &run->signals.mask, &blocked);
     int error = write_all(STDOUT_FILENO, result, length > 0 ? (size_t)length : 0);
     sigprocmask(SIG_SETMASK, &blocked, NULL);
-    if (length < HF_RESULT_MAX || is_whole(run, writer))
+    if ((length > 0 && length < HF_RESULT_MAX) || is_whole(run, writer))
         return result_check_output(error);
+    if (length <= 0)
+        return report_missing(run);
     log_message("%s is done, but its result is cut: the output reached 64 KiB, or could not be recorded; %s, or accept "
                 "it with -E %d=0",
                 run->escaped_name,

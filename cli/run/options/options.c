@@ -63,7 +63,6 @@ enum {
     OPTION_KEEP,
     OPTION_TRIES,
     OPTION_RESULT,
-    OPTION_NO_RESULT,
     OPTION_REQUEST_FILE,
     OPTION_REQUEST_TEXT,
     OPTION_FENCE,
@@ -123,7 +122,6 @@ static const struct {
     {{"keep", required_argument, NULL, OPTION_KEEP}, ONCE},
     {{"tries", required_argument, NULL, OPTION_TRIES}, ONCE},
     {{"result", no_argument, NULL, OPTION_RESULT}, ONCE},
-    {{"no-result", no_argument, NULL, OPTION_NO_RESULT}, ONCE},
     {{"request-file", required_argument, NULL, OPTION_REQUEST_FILE}, ONCE},
     {{"request-text", required_argument, NULL, OPTION_REQUEST_TEXT}, ONCE},
     {{"fence", no_argument, NULL, OPTION_FENCE}, LOCK},
@@ -305,9 +303,6 @@ static bool parse_once_option(struct run_options *options, int option)
         return read_number("--tries", 1, INT32_MAX, &options->tries);
     case OPTION_RESULT:
         options->result = true;
-        return true;
-    case OPTION_NO_RESULT:
-        options->no_result = true;
         return true;
     case OPTION_REQUEST_FILE:
         return set_request(options, REQUEST_FILE);
@@ -502,8 +497,6 @@ static int check(struct run_options *options)
         return log_usage(options->subcommand, "--lease (fixed) and --watchdog (renewed) are mutually exclusive");
     if (options->standby && (options->policy == LOSS_STOP || options->policy == LOSS_IGNORE))
         return log_usage(options->subcommand, "--standby restarts the command, so it needs --on-loss term or kill");
-    if (options->result && options->no_result)
-        return log_usage(options->subcommand, "--result and --no-result are mutually exclusive");
     if (options->every == NULL && (options->zone != NULL || options->offset_ms != 0))
         return log_usage(options->subcommand, "--zone and --offset require --every");
     if (options->every == NULL && options->period != NULL)
@@ -516,6 +509,10 @@ static int check(struct run_options *options)
         return log_usage(options->subcommand, "--force waits for a run in progress, so it excludes --queue");
     if (follows_itself(options))
         return log_usage(options->subcommand, "--after names the work itself, so the wait would never end");
+    if (options->mode == MODE_ONCE && options->every == NULL && options->keep_ms == 0)
+        return log_usage(options->subcommand,
+                         "once needs --keep or --every before NAME; give --keep TIME for how long the work stays done "
+                         "(at most 366d), or --every PERIOD for a job that is due in each period");
     warn_of_idle_options(options);
     if (options->mode != MODE_LOCK)
         return check_grace(options);

@@ -58,13 +58,12 @@ struct run_options {
     const char         *period; /* a label */
     int64_t             offset_ms;
     int64_t             called_ms; /* the start of the call, which decides periods */
-    int64_t             keep_ms;   /* 0: the library's default */
+    int64_t             keep_ms;   /* 0 needs `every` */
     int64_t             tries;
     const char         *request;
     enum request_source request_source;
     bool                force;
     bool                result;
-    bool                no_result;
 
     /* wait, and once with --after */
     const char **works; /* allocated */

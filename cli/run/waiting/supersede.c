@@ -126,7 +126,7 @@ static bool read_claim(const hf_entry *entry, void *arg)
 static bool has_marks(const struct run *run, hf_error *err)
 {
     hf_lock *lock = NULL;
-    int      status = hf_once(&lock, run->client, run->options.name, NULL, NULL, err);
+    int status = hf_once(&lock, run->client, run->options.name, HF_ONCE_OPTIONS(.keep_ms = KEEP_START_MS), NULL, err);
 
     hf_free(lock);
     return status != HF_EUNSUPPORTED;

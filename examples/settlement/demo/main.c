@@ -114,7 +114,7 @@ static void store_try(bool once)
         die("%s", err.text);
     if (strncmp(hf_client_url(client), "memory:", 7) == 0)
         die("memory: works within one process, but this example starts several; choose another store");
-    if (once && hf_once(&lock, client, "settle", NULL, NULL, &err) != HF_OK)
+    if (once && hf_once(&lock, client, "settle", HF_ONCE_OPTIONS(.keep_ms = HF_LEASE_MIN_MS), NULL, &err) != HF_OK)
         die("%s; run the example without --once", err.text);
     hf_free(lock);
     store_require_stamps(client);

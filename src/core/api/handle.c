@@ -17,7 +17,6 @@
 #include "core/drivers/worker.h"
 #include "core/machines/release.h"
 
-#define KEEP_MS INT64_C(86400000)
 #define NOTE_MAX (sizeof((hf_holder *)0)->note - 1)
 
 int hf__duration_check(int64_t ms, int64_t min_ms, const char *what, hf_error *err)
@@ -160,8 +159,6 @@ int hf__lock_set_once(hf_lock *lock, const hf_once_terms *terms, hf_error *err)
         return hf__client_unsupported(lock->client, "marks for `once`", err);
     lock->once = lock->by_handle = true;
     lock->terms = *terms;
-    if (terms->keep_ms == 0 && lock->calendar == NULL)
-        lock->terms.keep_ms = KEEP_MS;
     return HF_OK;
 }
 

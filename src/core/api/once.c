@@ -71,6 +71,10 @@ static int apply_options(hf_lock *lock, const hf_once_options *given, hf_error *
         return hf__fail(err, HF_EINVALID, "request_len is %zu, but the request is NULL", once.request_len);
     if (once.request != NULL && once.request_sha256 != NULL)
         return hf__fail(err, HF_EINVALID, "give either request or request_sha256, but not both");
+    if (once.keep_ms == 0 && once.every == NULL)
+        return hf__fail(err, HF_EINVALID,
+                        "once needs `keep` or `every`; give `keep` for how long the work stays done (at most 366 "
+                        "days), or `every` for a job that is due in each period");
     terms.keep_ms = once.keep_ms;
     terms.tries = once.tries;
     terms.counted = once.tries > 0 || once.request != NULL || once.request_sha256 != NULL;

@@ -354,8 +354,13 @@ static int open_default(hf_client **client, const hf_client_options *options, hf
     *client = NULL;
     if (status != HF_OK)
         return status;
-    status = hf__client_open(client, file != NULL ? url : "sqlite:", options, false, err);
-    if (status != HF_OK && file != NULL)
+    if (file == NULL)
+        return hf__fail(err, HF_EINVALID,
+                        "no store is named%s; pass a server's URL, or put it into HOLDFAST_STORE or "
+                        "/etc/holdfast/store. If one machine is enough, set HOLDFAST_STORE=sqlite:",
+                        getenv("HOLDFAST_STORE") != NULL ? ", because HOLDFAST_STORE is set but empty" : "");
+    status = hf__client_open(client, url, options, false, err);
+    if (status != HF_OK)
         hf__store_file_blame(file, err);
     explicit_bzero(url, sizeof url);
     return status;

@@ -35,7 +35,8 @@ static int write_expected(const hf_lock *job, const hf__period *period, hf_error
     int      status;
 
     hf__job_note_format(note, period);
-    status = hf_once(&record, job->client, hf__job_record_name(name, job->name, HF_JOB_AWAITED), NULL,
+    status = hf_once(&record, job->client, hf__job_record_name(name, job->name, HF_JOB_AWAITED),
+                     HF_ONCE_OPTIONS(.keep_ms = HF_LEASE_MIN_MS),
                      HF_OPTIONS(.note = note, .lease_ms = HF_JOB_RECORD_LEASE_MS), err);
     if (status != HF_OK)
         return status;

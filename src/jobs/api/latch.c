@@ -20,7 +20,8 @@ static int fail_memory(hf_error *err)
     return hf__fail(err, HF_EEXHAUSTED, "out of memory for a latch");
 }
 
-/* hf_once() checks the store, the period, and whether the longest name has room for it. */
+/* hf_once() checks the store, the period, and whether the longest name has room for it. The handle writes
+ * no mark, so any keep_ms will do. */
 static int make_handle(hf_latch *latch, hf_client *client, const char *const names[], size_t count,
                        const hf_latch_options *options, hf_error *err)
 {
@@ -33,7 +34,8 @@ static int make_handle(hf_latch *latch, hf_client *client, const char *const nam
             longest = names[i];
     }
     return hf_once(&latch->handle, client, longest,
-                   HF_ONCE_OPTIONS(.every = options->every, .zone = options->zone, .offset_ms = options->offset_ms,
+                   HF_ONCE_OPTIONS(.keep_ms = options->every == NULL ? HF_LEASE_MIN_MS : 0, .every = options->every,
+                                   .zone = options->zone, .offset_ms = options->offset_ms,
                                    .begun_ms = options->every != NULL ? options->begun_ms : 0,
                                    .period = options->period),
                    NULL, err);

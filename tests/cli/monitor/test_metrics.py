@@ -7,7 +7,7 @@ import urllib.error
 
 import pytest
 
-from conftest import until
+from conftest import ONCE, until
 from monitoring import HOSTILE, ROOT, Samples, get, queue_up, run_samples, scrape, start_example
 
 
@@ -43,8 +43,8 @@ def test_hostile_names_keep_distinct_labels_in_every_locale(sandbox):
 
 def test_tokens_marks_and_slots(sandbox):
     sandbox.hold("gpus", "--permits", "2")
-    assert sandbox.code("lock", "--lease", "1h", "job/token") == sandbox.code("once", "job/done", "true") == 0
-    assert sandbox.code("once", "--tries", "2", "job/failed", "false") == 1
+    assert sandbox.code("lock", "--lease", "1h", "job/token") == sandbox.code(*ONCE, "job/done", "true") == 0
+    assert sandbox.code(*ONCE, "--tries", "2", "job/failed", "false") == 1
     samples = scrape(sandbox, "--marks")
     assert samples["store_names"] == 2
     for name in ("store_detached", "store_done_marks", "store_undone_marks"):

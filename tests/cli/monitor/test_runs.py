@@ -5,7 +5,7 @@ import os
 import resource
 import time
 
-from conftest import SHORT_LEASE
+from conftest import ONCE, SHORT_LEASE
 from monitoring import HOSTILE, RUN_FILE, run_samples
 
 DIR = ("--metrics-dir", "metrics")
@@ -44,7 +44,7 @@ def test_failure_success_busy_and_loss(sandbox):
 
 
 def test_once_and_an_unusable_store(sandbox):
-    assert [sandbox.code("once", *DIR, "name", "true") for _ in range(2)] == [0, 0]
+    assert [sandbox.code(*ONCE, *DIR, "name", "true") for _ in range(2)] == [0, 0]
     assert sandbox.code("run", *DIR, "--store", f"sqlite://{sandbox.dir}", "name", "true") == 69
     assert counters(run_samples(sandbox)) == [3, 1, 0, 0] and run_samples(sandbox)["run_last_exit_code"] == 69
 

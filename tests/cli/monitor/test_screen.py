@@ -6,7 +6,7 @@ import signal
 
 import pytest
 
-from conftest import now, until
+from conftest import ONCE, now, until
 from emulator import DOWN, END, ESCAPE, PAGE_UP, Top
 from monitoring import add_foreign_locks, queue_up
 
@@ -62,11 +62,11 @@ def test_break_frees_the_numbers_of_permits(sandbox):
 
 
 def test_break_leaves_a_mark(sandbox):
-    assert sandbox.code("once", "report", "true") == 0
+    assert sandbox.code(*ONCE, "report", "true") == 0
     top = Top(sandbox, "--marks")
     top.shows("^report +done")
     top.press("b").shows("only a mark")
-    assert top.press("yq").ends() == sandbox.code("once", "report", "false") == 0
+    assert top.press("yq").ends() == sandbox.code(*ONCE, "report", "false") == 0
 
 
 def test_scrolls_resizes_and_follows_the_selection(redis):

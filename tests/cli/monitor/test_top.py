@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: MIT
 """`holdfast top` in a pipe."""
+from conftest import ONCE
 from monitoring import queue_up
 
 
@@ -26,8 +27,8 @@ def test_sorts_and_filters(sandbox):
 
 def test_permits_tokens_and_marks(sandbox):
     sandbox.hold("gpus", "--permits", "4", "--weight", "3")
-    assert sandbox.code("lock", "--lease", "1h", "deploy") == sandbox.code("once", "report", "true") == 0
-    assert sandbox.code("once", "--tries", "2", "backup", "false") == 1
+    assert sandbox.code("lock", "--lease", "1h", "deploy") == sandbox.code(*ONCE, "report", "true") == 0
+    assert sandbox.code(*ONCE, "--tries", "2", "backup", "false") == 1
     assert list(rows(sandbox)) == ["gpus", "deploy"]
     assert {name: (row["KIND"], row["HELD"]) for name, row in rows(sandbox, "--marks").items()} == {
         "gpus": ("sem", "3/4"), "deploy": ("token", "1"), "report": ("done", "0"), "backup": ("tried", "0")}

@@ -61,7 +61,7 @@ def judge_exit_codes(job, fault, run, mode):
     code = run.poll()
     assert code != 0 or is_done(), "exit code 0 for missing work"
     if mode == "once":
-        retry = job.run("holdfast", "once", "-n", job.name, "--", "echo", "again")
+        retry = job.run("holdfast", "once", "--keep=1d", "-n", job.name, "--", "echo", "again")
         assert retry.returncode != 0 or retry.stdout or is_done(), "a retry skips missing work with exit code 0"
         assert code != 0 or not retry.stdout or not fault.keeps_mark, "a success has left no mark"
 

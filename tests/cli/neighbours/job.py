@@ -16,7 +16,7 @@ if "HF_PRIVATE_MACHINE" not in os.environ:
     raise SystemExit("these tests write to /etc, so start them with tests/cli/neighbours/run")
 
 TIMEOUT = 40  # seconds; generous, for a busy machine
-MODES = {"run": ["run"], "once": ["once"], "standby": ["run", "--standby"]}
+MODES = {"run": ["run"], "once": ["once", "--keep=1d"], "standby": ["run", "--standby"]}
 
 
 def happens(condition, timeout):

@@ -44,12 +44,12 @@ def test_writers_beside_a_runaway_log(job, disk, held):
     """Without a holder, the side files come and go. With one, the log fills up several times."""
     disk.start_runaway_log()
     runs = [hold(job, "run")] if held else []
-    loop = "for i in $(seq 20); do holdfast once --server-timeout 20 $0-$i -- true; done"
+    loop = "for i in $(seq 20); do holdfast once --keep 1d --server-timeout 20 $0-$i -- true; done"
     writers = [job.start("sh", "-ec", loop, name) for name in "abcd"]
     assert [writer.wait(3 * TIMEOUT) for writer in writers] == [0] * 4
     job.write("finish", "")
     assert all(run.wait(TIMEOUT) == 0 for run in runs)
-    succeed(job, "holdfast", "once", "d-20", "--", "false")
+    succeed(job, "holdfast", "once", "--keep=1d", "d-20", "--", "false")
     disk.free()
     assert succeed(job, "sqlite3", disk.dir / "locks.db", "PRAGMA integrity_check") == "ok\n"
 
@@ -64,16 +64,17 @@ def test_a_killed_client_leaves_the_reserve(job, disk):
 
 
 def test_new_names_are_refused_first(job, disk):
-    run = hold(job, "once", then=" ".join(LARGE_RESULT) + " | tr '\\0' ' '")
+    run = hold(job, "once", "--keep=1d", "--result", then=" ".join(LARGE_RESULT) + " | tr '\\0' ' '")
     disk.fill()
-    calls = [job.run("holdfast", "once", f"key-{number}", "--", *LARGE_RESULT) for number in range(12)]
+    calls = [job.run("holdfast", "once", "--keep=1d", "--result", f"key-{number}", "--", *LARGE_RESULT)
+             for number in range(12)]
     assert [call.returncode for call in calls[:7]] == [0] * 7
     assert (calls[-1].returncode, calls[-1].stdout) == (71, "") and "reserve" in calls[-1].stderr
     assert reserve_kib(job) < 256
     succeed(job, "holdfast", "run", "cleanup", "--", "true")
     job.write("finish", "")
     assert run.wait(TIMEOUT) == 0
-    assert len(succeed(job, "holdfast", "once", "--result", "held", "--", "false")) == 65000
+    assert len(succeed(job, "holdfast", "once", "--keep=1d", "--result", "held", "--", "false")) == 65000
     disk.free()
     assert reserve_kib(job) >= 512
 
@@ -89,7 +90,7 @@ def test_another_program_leaves_the_reserve(job, disk):
 
 def test_the_database_alone_can_be_copied_restored_and_removed(job, disk):
     def runs(name):
-        return succeed(job, "holdfast", "once", name, "--", "echo", "ran") == "ran\n"
+        return succeed(job, "holdfast", "once", "--keep=1d", name, "--", "echo", "ran") == "ran\n"
 
     assert runs("first")
     shutil.copy(disk.dir / "locks.db", job.dir / "copy")

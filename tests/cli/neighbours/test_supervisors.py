@@ -42,7 +42,7 @@ def test_a_container_ends_after_its_job(job, redis, init):
 @pytest.mark.parametrize(
     "line",
     ["show --follow n", "ls", "break --yes n", "doctor", "top", "metrics", "bench", "renew TOKEN", "unlock TOKEN",
-     "run n true", "once n true", "lock --lease 1m n"],
+     "run n true", "once --keep 1d n true", "lock --lease 1m n"],
 )
 def test_each_subcommand_ends_as_the_first_process(job, line):
     token = job.run("holdfast", "lock", "--store", f"sqlite://{job.dir}/locks.db", "--lease", "1m", "n").stdout

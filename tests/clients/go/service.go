@@ -75,7 +75,7 @@ func (s service) doJobs(ctx context.Context) error {
 		name := fmt.Sprintf("%s-job-%d", s.prefix, number)
 		_, err := s.store.Once(ctx, name, func(ctx context.Context, _ *holdfast.Grant) ([]byte, error) {
 			return nil, s.doJob(ctx, number)
-		})
+		}, holdfast.Keep(time.Hour))
 		if err != nil {
 			return err
 		}

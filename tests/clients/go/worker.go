@@ -147,7 +147,7 @@ func execute(command string, w []string) any {
 		crowd(w[0], must(strconv.Atoi(w[1])), appendTo(w[2]))
 	case "once":
 		answer := func(context.Context, *holdfast.Grant) ([]byte, error) { return []byte(w[2]), nil }
-		return string(must(store.Once(ctx, w[0], answer, holdfast.Request([]byte(w[1])))))
+		return string(must(store.Once(ctx, w[0], answer, holdfast.Request([]byte(w[1])), holdfast.Keep(time.Hour))))
 	case "connect":
 		connect(w[0], w[1])
 	case "begin":

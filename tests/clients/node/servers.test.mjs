@@ -42,9 +42,9 @@ test('once waits out an outage for its mark', async (t) => {
     setTimeout(proxy.mend, 5000);
     return 'first';
   };
-  assert.equal(await store.once(name, work), 'first');
+  assert.equal(await store.once(name, work, { keep: 60_000 }), 'first');
   await store.shutdown({ timeout: PATIENCE });
-  assert.equal(await (await open(redis.href)).once(name, assert.fail, { wait: 0 }), 'first');
+  assert.equal(await (await open(redis.href)).once(name, assert.fail, { keep: 60_000, wait: 0 }), 'first');
 });
 
 test('a timeout on a dead store names the failure', async (t) => {
@@ -104,17 +104,17 @@ test('on etcd, an unattended lease is confirmed after a block', async () => {
     return blocked;
   };
   await Promise.all([
-    store.once(quiet, workUntilBlocked, options),
+    store.once(quiet, workUntilBlocked, { ...options, keep: 600_000 }),
     assert.rejects(
-      store.once(watchful, (held) => workUntilBlocked().then(() => stopAtZero(held)), options),
+      store.once(watchful, (held) => workUntilBlocked().then(() => stopAtZero(held)), { ...options, keep: 600_000 }),
       { code: 'HF_LOST' },
     ),
   ]);
   await until(() => grant.left > 0 || grant.signal.aborted);
   assert.equal(grant.signal.aborted, false);
   await grant.release();
-  await store.once(quiet, assert.fail);
-  assert.equal(await store.once(watchful, () => 'again'), 'again');
+  await store.once(quiet, assert.fail, { keep: 60_000 });
+  assert.equal(await store.once(watchful, () => 'again', { keep: 60_000 }), 'again');
 });
 
 test('a crowd of first calls and a leader wait for a lazy store that comes up late', async (t) => {

@@ -79,8 +79,8 @@ static hf_lock *make(const handle *h, const char *line, hf_error *err)
         hf_mutex(&lock, h->peer->client, name, &options, err);
     else if (strcmp(h->kind, "once") == 0)
         hf_once(&lock, h->peer->client, name,
-                HF_ONCE_OPTIONS(.keep_ms = value_of(line, "keep", 0), .tries = value_of(line, "tries", 0)), &options,
-                err);
+                HF_ONCE_OPTIONS(.keep_ms = value_of(line, "keep", 86400000), .tries = value_of(line, "tries", 0)),
+                &options, err);
     else if (strcmp(h->kind, "reader") == 0)
         hf_reader(&lock, h->peer->client, name, &options, err);
     else if (strcmp(h->kind, "writer") == 0)

@@ -13,6 +13,7 @@ from collections import Counter
 from collections.abc import AsyncIterator, Awaitable, Callable
 from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from contextlib import ExitStack, asynccontextmanager, closing, nullcontext
+from functools import partial
 from typing import Any
 
 import aiomysql
@@ -159,7 +160,7 @@ class Teller:
 
     def observe(self, form: str, name: str, may_begin: threading.Event) -> Counter[str]:
         """Wait in line behind the transaction, and then read the row twice."""
-        take = self.rival.once if form.endswith("once") else self.rival.lock
+        take = partial(self.rival.once, keep=3600) if form.endswith("once") else self.rival.lock
         assert may_begin.wait(PATIENCE)
         try:
             with take(name, timeout=LEFT_AFTER) as held:

@@ -25,7 +25,7 @@ def mark_in_transaction(store, db, name):
 
 
 def mark_in_store(store, db, name):
-    with store.once(name, timeout=BOUND) as job:
+    with store.once(name, timeout=BOUND, keep=3600) as job:
         if not job.done:
             with unguarded(db):
                 job.result = effect(db, name)

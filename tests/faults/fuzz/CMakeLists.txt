@@ -48,7 +48,7 @@ endif()
 
 # The command's parsers and formatters, without the code that starts processes.
 set(HF_FUZZ_LINE admin/admin.c run/options/options.c common/duration.c common/exit.c common/help.c common/holder.c
-                 common/option.c common/secret.c common/store.c common/text.c)
+                 common/container.c common/option.c common/secret.c common/store.c common/text.c)
 list(TRANSFORM HF_FUZZ_LINE PREPEND ${PROJECT_SOURCE_DIR}/cli/)
 hf_fuzz(line 2000 LIBS Holdfast::holdfast SOURCES ${HF_FUZZ_LINE})
 hf_fuzz(schedule 1000 LIBS Holdfast::holdfast

@@ -98,7 +98,7 @@ async def check_done(trial: Trial, waiter: Client, since: float) -> None:
     expect(not waiter.has_started, "the waiter repeated the work")
     await exits(trial, waiter, 0)
     output = waiter.processes[0].output
-    expect(output == ("result\n" if cell["result"] == "replayed" else ""), f"the waiter printed {output!r}")
+    expect(output == ("result\n" if cell.has("result") else ""), f"the waiter printed {output!r}")
     needs_record = cell.store in (*REDIS, "zookeeper", "kubernetes")  # which a job that was only made up lacks
     pattern = trial.name + "*" * (needs_record and cell["every"] == "named")
     (mark,) = json.loads((await trial.command(trial.near, "ls", "--json", "--timeout=20s", pattern)).output)["marks"]

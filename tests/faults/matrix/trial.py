@@ -75,7 +75,8 @@ class Trial:
         for route in self.holders, self.rivals, self.near:
             await route.open()
         if self.cell.has("after"):
-            await self.command(self.near, "once", "-w60", "--server-timeout=20s", f"{self.name}-input", "true")
+            input_name = f"{self.name}-input"
+            await self.command(self.near, "once", "--keep=1d", "-w60", "--server-timeout=20s", input_name, "true")
 
     def close(self) -> None:
         for client in self.clients:
@@ -119,6 +120,8 @@ class Trial:
         """Starts a client with the flags of `cell` and `more`. `mode` is the job's option for flock."""
         mode = mode or ("-s" if cell["kind"] == "reader" else "-x")
         argv = [str(self.settings.holdfast), cell["command"], *self.words(cell, route.url, mode), *more]
+        if cell["command"] == "once" and not cell.has("every") and not cell.has("keep"):
+            argv.append("--keep=1d")
         argv.append(name or self.name)
         self.longest_claim = max(self.longest_claim, cell.dead_holder_blocks, cell.dead_waiter_blocks, cell.at_least)
         env = route.env | ({"TZ": "UTC"} if cell["every"] == "shifted" else {})

@@ -29,7 +29,11 @@ OnceOptions = structure(
 Each = ctypes.CFUNCTYPE(c_bool, c_void_p, c_void_p)
 Done = ctypes.CFUNCTYPE(None, c_void_p, c_int, c_void_p, c_void_p, c_void_p)
 
-ONCE = {"once": {}, "tries": {"tries": 2}, "job": {"every": b"day", "zone": ZONE.encode()}}
+ONCE = {
+    "once": {"keep_ms": 86_400_000},
+    "tries": {"keep_ms": 86_400_000, "tries": 2},
+    "job": {"every": b"day", "zone": ZONE.encode()},
+}
 PERMITS = 2
 
 

@@ -202,7 +202,7 @@ def test_the_default_rights_of_supabase_are_named(tmp_path):
     shop("ALTER TABLE holdfast_guards ENABLE ROW LEVEL SECURITY")
     assert remedy(shop.url, "anonymous") == "REVOKE ALL ON holdfast_done FROM anon"
     shop(remedy(shop.url, "anonymous"))
-    output(HOLDFAST, "once", "--store", shop.url, "job", "true")
+    output(HOLDFAST, "once", "--keep=1d", "--store", shop.url, "job", "true")
     shop(dangers(shop.url, "--store", shop.url)["anonymous"].partition(" send ")[2])
     assert "anonymous" not in dangers(shop.url, "--store", shop.url)
 

@@ -47,7 +47,7 @@ def test_the_file_needs_only_windows():
 # ---- Stores and errors ----
 
 
-@pytest.mark.parametrize("url", [None, "sqlite:", "sqlite:///C:/locks.db", "mysql://127.0.0.1:1/locks"])
+@pytest.mark.parametrize("url", ["sqlite:", "sqlite:///C:/locks.db", "mysql://127.0.0.1:1/locks"])
 def test_a_missing_store_is_refused_with_those_that_exist(url):
     reply = hello(url)
     assert reply["status"] == "HF_EUNSUPPORTED"

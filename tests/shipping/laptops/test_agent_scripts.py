@@ -31,7 +31,7 @@ def acquire(dice):
     if op == "semaphore":
         members |= {"limit": dice.choice([2, 2, 2, 3, 0]), **some_of(dice, weight=[2, 5])}
     if op == "once":
-        members |= some_of(dice, request=["00ff", "0d0a1a", "xyz"], tries=[1, 2])
+        members |= {"keep": LEASE} | some_of(dice, request=["00ff", "0d0a1a", "xyz"], tries=[1, 2])
     if op == "once" and dice.random() < 0.4:
         members |= {"every": "1d", "zone": dice.choice(ZONES), "period": dice.choice(["2025-03-30", "2025-10-05"])}
     return {"op": op, "names": names, "wait": 0, **members}

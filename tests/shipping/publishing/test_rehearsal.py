@@ -269,7 +269,7 @@ def test_gradle_finds_the_agents(takes_the_lock, tmp_path):
 def test_the_shell(takes_the_lock, folder):
     takes_the_lock(f"""(cd {FILES}; gpgv --keyring {folder}/keyring SHA256SUMS.asc SHA256SUMS; sha256sum -c SHA256SUMS)
         install -D {FILES}/holdfast-{VERSION}-linux-$(uname -m) ~/.local/bin/holdfast
-        holdfast run report -- echo 'one at a time'""")
+        holdfast run --store sqlite: report -- echo 'one at a time'""")
 
 
 def test_c(takes_the_lock, tmp_path):

@@ -100,7 +100,7 @@ static void hold(caller *c)
 
 static void plan_work(caller *c)
 {
-    assert_status(HF_OK, hf_once(&c->lock, c->client, c->name, NULL, HF_OPTIONS(.lease_ms = LEASE_MS), NULL));
+    assert_status(HF_OK, hf_once(&c->lock, c->client, c->name, FOR_A_DAY(), HF_OPTIONS(.lease_ms = LEASE_MS), NULL));
 }
 
 static void begin_work(caller *c)

@@ -157,7 +157,7 @@ static void a_resent_release_reports_no_loss(void **state)
     must_release(attached);
     must_hold(client, "resent/mutex", 0, 0);
 
-    assert_status(HF_OK, hf_once(&once, client, "resent/once", NULL, NULL, NULL));
+    assert_status(HF_OK, hf_once(&once, client, "resent/once", FOR_A_DAY(), NULL, NULL));
     acquire_resent(client, once);
     lose_next_reply(client);
     assert_status(HF_OK, hf_complete(once, NULL, 0, NULL));
@@ -396,7 +396,7 @@ static void must_be_done(hf_client *client)
     hf_lock *lock;
     hf_error err;
 
-    assert_status(HF_OK, hf_once(&lock, client, "cut/done", NULL, NULL, NULL));
+    assert_status(HF_OK, hf_once(&lock, client, "cut/done", FOR_A_DAY(), NULL, NULL));
     assert_status_err(HF_DONE, hf_acquire(lock, 20000, NULL, &err), &err);
     hf_free(lock);
 }
@@ -413,7 +413,7 @@ static void a_reply_that_is_cut_off_is_not_taken_for_whole(void **state)
     hf_lock   *held = must_mutex(other, "cut/held", HF_OPTIONS(.lease_ms = LONG_LEASE_MS)), *done;
 
     (void)state;
-    assert_status(HF_OK, hf_once(&done, other, "cut/done", NULL, NULL, NULL));
+    assert_status(HF_OK, hf_once(&done, other, "cut/done", FOR_A_DAY(), NULL, NULL));
     must_acquire(done, 20000);
     assert_status(HF_OK, hf_complete(done, NULL, 0, NULL));
     must_acquire(held, 20000);

@@ -47,7 +47,7 @@ static int trips_of_once(hf_client *client, const char *name, const hf_once_opti
     int      before = trips;
     hf_lock *lock;
 
-    assert_status(HF_OK, hf_once(&lock, client, name, options, NULL, NULL));
+    assert_status(HF_OK, hf_once(&lock, client, name, options != NULL ? options : FOR_A_DAY(), NULL, NULL));
     assert_status(expected, hf_acquire(lock, 20000, NULL, NULL));
     if (expected == HF_OK)
         assert_status(HF_OK, hf_complete(lock, "result", 6, NULL));
@@ -80,8 +80,8 @@ static void a_free_key_takes_two_trips_and_a_done_key_one(void **state)
 {
     (void)state;
     expect_trips("plain", NULL, 2);
-    expect_trips("request", HF_ONCE_OPTIONS(.request = "order"), 2);
-    expect_trips("counted", HF_ONCE_OPTIONS(.tries = 3, .request = "order"), 3); /* contract 22 adds one */
+    expect_trips("request", FOR_A_DAY(.request = "order"), 2);
+    expect_trips("counted", FOR_A_DAY(.tries = 3, .request = "order"), 3); /* contract 22 adds one */
 }
 
 static void a_done_key_writes_nothing(void **state)
@@ -106,7 +106,7 @@ static void a_given_up_key_writes_nothing(void **state)
     hf_lock   *lock;
 
     (void)state;
-    assert_status(HF_OK, hf_once(&lock, client, "spent", HF_ONCE_OPTIONS(.tries = 1), NULL, NULL));
+    assert_status(HF_OK, hf_once(&lock, client, "spent", FOR_A_DAY(.tries = 1), NULL, NULL));
     must_acquire(lock, 20000);
     must_release(lock);
     db_do("UPDATE holdfast_lock SET tail=9000000000000000 WHERE name='spent'");
@@ -148,7 +148,7 @@ static void lost_replies_count_one_try_and_complete(void **state)
     (void)state;
     complete_name(client, "warm", NULL);
     expect_done(client, "warm", NULL);
-    assert_status(HF_OK, hf_once(&lock, client, "lost", HF_ONCE_OPTIONS(.tries = 1), NULL, NULL));
+    assert_status(HF_OK, hf_once(&lock, client, "lost", FOR_A_DAY(.tries = 1), NULL, NULL));
     lose_next_reply();
     must_acquire(lock, 20000);
     lose_next_reply();
@@ -177,7 +177,7 @@ static void half_a_completion_blocks_no_other_client(void **state)
     void      *failure;
 
     (void)state;
-    assert_status(HF_OK, hf_once(&lock, client, "half", NULL, NULL, NULL));
+    assert_status(HF_OK, hf_once(&lock, client, "half", FOR_A_DAY(), NULL, NULL));
     must_acquire(lock, 20000);
     int rule = proxy_add(relay, &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD, .skip = 1});
     assert_int_equal(pthread_create(&thread, NULL, complete_with_largest_result, lock), 0);
@@ -202,8 +202,8 @@ static void a_completion_in_a_new_session_wakes_the_waiter(void **state)
     acquirer   w;
 
     (void)state;
-    assert_status(HF_OK, hf_once(&lock, client, "session", NULL, HF_OPTIONS(.lease_ms = LONG_LEASE_MS), NULL));
-    assert_status(HF_OK, hf_once(&waiter, other, "session", NULL, HF_OPTIONS(.lease_ms = LONG_LEASE_MS), NULL));
+    assert_status(HF_OK, hf_once(&lock, client, "session", FOR_A_DAY(), HF_OPTIONS(.lease_ms = LONG_LEASE_MS), NULL));
+    assert_status(HF_OK, hf_once(&waiter, other, "session", FOR_A_DAY(), HF_OPTIONS(.lease_ms = LONG_LEASE_MS), NULL));
     must_acquire(lock, 20000);
     acquirer_start(&w, waiter, 40000, 0);
     must_reach(other, "session", 1, 1);
@@ -306,7 +306,7 @@ static void expect_all_but_once(hf_client *client)
     hf_error err;
     int64_t  removed;
 
-    assert_status(HF_OK, hf_once(&lock, client, "job", NULL, NULL, NULL));
+    assert_status(HF_OK, hf_once(&lock, client, "job", FOR_A_DAY(), NULL, NULL));
     assert_status_err(HF_EREFUSED, hf_acquire(lock, 20000, NULL, &err), &err);
     assert_non_null(strstr(err.text, "holdfast schema"));
     assert_non_null(strstr(err.text, "holdfast_mark"));
@@ -351,7 +351,7 @@ static void a_user_with_the_released_grants_lacks_only_once(void **state)
     in_released(hf_schema(server.postgres ? "postgresql" : "mysql"));
     expect_all_but_once(client);
     in_released("GRANT SELECT, INSERT, UPDATE, DELETE ON holdfast_mark TO modest");
-    complete_name(client, "job", HF_ONCE_OPTIONS(.tries = 1));
+    complete_name(client, "job", FOR_A_DAY(.tries = 1));
     expect_done(client, "job", NULL);
     must_close(client);
 }
@@ -364,7 +364,7 @@ static void expect_refusal_without(hf_client *client, const char *right, const h
 
     snprintf(sql, sizeof sql, "REVOKE %s FROM limited", right);
     in_released(sql);
-    assert_status(HF_OK, hf_once(&lock, client, "job", options, NULL, NULL));
+    assert_status(HF_OK, hf_once(&lock, client, "job", options != NULL ? options : FOR_A_DAY(), NULL, NULL));
     assert_status_err(HF_EREFUSED, hf_acquire(lock, 20000, NULL, &err), &err);
     assert_non_null(strstr(err.text, "permission denied"));
     assert_non_null(strstr(db_doctor(client, "marks"), "`once`"));
@@ -382,7 +382,7 @@ static void expect_forced_refusal_without(hf_client *client, const char *right)
 
     snprintf(sql, sizeof sql, "REVOKE %s FROM limited", right);
     in_released(sql);
-    assert_status(HF_OK, hf_once(&lock, client, "forced", NULL, NULL, NULL));
+    assert_status(HF_OK, hf_once(&lock, client, "forced", FOR_A_DAY(), NULL, NULL));
     assert_status(HF_OK, hf_force(lock, 20000, NULL, NULL));
     assert_status(HF_EREFUSED, hf_acquire(lock, 20000, NULL, NULL));
     must_hold(client, "forced", 0, 0);
@@ -407,11 +407,11 @@ static void a_missing_right_is_refused_before_the_work(void **state)
     complete_name(client, "earlier", NULL);
     for (size_t i = 0; i < sizeof rights / sizeof rights[0]; i++) {
         expect_refusal_without(client, rights[i], NULL);
-        expect_refusal_without(client, rights[i], HF_ONCE_OPTIONS(.request = "order"));
+        expect_refusal_without(client, rights[i], FOR_A_DAY(.request = "order"));
     }
     expect_forced_refusal_without(client, "INSERT ON holdfast_mark");
     expect_forced_refusal_without(client, "UPDATE ON holdfast_mark");
-    complete_name(client, "job", HF_ONCE_OPTIONS(.tries = 1));
+    complete_name(client, "job", FOR_A_DAY(.tries = 1));
     in_released("REVOKE DELETE ON holdfast_mark FROM limited");
     assert_status(HF_EREFUSED, forget_mark(client, "job", NULL));
     assert_status(HF_OK, forget_mark(client, "unmarked", NULL));

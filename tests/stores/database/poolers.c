@@ -155,7 +155,7 @@ static void requests_share_commits_through_a_transaction_pooler(void **state)
     hf_client *client = db_open(pooler_url("?connections=1"));
     for (int i = 0; i < CALLS; i++) {
         snprintf(name, sizeof name, "shared/%d", i);
-        assert_status(HF_OK, hf_once(&locks[i], client, name, NULL, NULL, NULL));
+        assert_status(HF_OK, hf_once(&locks[i], client, name, FOR_A_DAY(), NULL, NULL));
     }
     for (int completes = 0; completes < 2; completes++) {
         int done = 0;
@@ -209,7 +209,7 @@ static void marks_and_tokens_work_through_a_transaction_pooler(void **state)
     (void)state;
     db_do("DROP TABLE holdfast_mark");
     assert_int_equal(count_marks(other), 0);
-    complete_name(client, "pooled/once", HF_ONCE_OPTIONS(.tries = 1));
+    complete_name(client, "pooled/once", FOR_A_DAY(.tries = 1));
     expect_done(other, "pooled/once", NULL);
     detach_name(client, "pooled/token", 0, token);
     must_close(client);

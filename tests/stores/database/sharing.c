@@ -114,7 +114,8 @@ static void make_onces(party *p, const char *prefix, const hf_once_options *once
 {
     free_locks(p);
     for (int i = 0; i < CALLS; i++)
-        assert_status(HF_OK, hf_once(&p->calls[i].lock, p->client, key_of(prefix, i), once, NULL, NULL));
+        assert_status(HF_OK, hf_once(&p->calls[i].lock, p->client, key_of(prefix, i), once != NULL ? once : FOR_A_DAY(),
+                                     NULL, NULL));
 }
 
 static void take_conns(party *p)
@@ -339,7 +340,7 @@ static void once_shares_its_steps(void **state)
 
     (void)state;
     open_party(&p, 1);
-    make_onces(&p, "once", HF_ONCE_OPTIONS(.request = "a"));
+    make_onces(&p, "once", FOR_A_DAY(.request = "a"));
     pieces = pieces_sent();
     acquire_together(&p, 0);
     expect(&p, 0, CALLS, HF_OK);
@@ -363,7 +364,7 @@ static void once_shares_its_steps(void **state)
         assert_int_equal(hf_result(p.calls[i].lock, result, sizeof result), 10);
         assert_string_equal(result, name_of("result", i));
     }
-    make_onces(&p, "once", HF_ONCE_OPTIONS(.request = "b"));
+    make_onces(&p, "once", FOR_A_DAY(.request = "b"));
     acquire_together(&p, 0);
     expect(&p, 0, CALLS, HF_MISMATCH);
     must_hold(observer, NULL, 0, 0);
@@ -377,7 +378,7 @@ static void tries_are_counted_once(void **state)
 
     (void)state;
     open_party(&p, 1);
-    make_onces(&p, "tries", HF_ONCE_OPTIONS(.tries = 2));
+    make_onces(&p, "tries", FOR_A_DAY(.tries = 2));
     for (int round = 0; round < 2; round++) {
         acquire_together(&p, 0);
         expect(&p, 0, CALLS, HF_OK);

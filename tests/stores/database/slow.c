@@ -107,7 +107,7 @@ static void an_empty_database_is_opened_used_and_checked(void **state)
     (void)state;
     move_away(relay, FAR_MS);
     hf_client *client = open_via_relay("");
-    assert_status(HF_OK, hf_once(&once, client, "far", HF_ONCE_OPTIONS(.tries = 3), NULL, NULL));
+    assert_status(HF_OK, hf_once(&once, client, "far", FOR_A_DAY(.tries = 3), NULL, NULL));
     must_acquire(once, HF_NOWAIT);
     assert_status(HF_OK, hf_break(client, "far", NULL, &removed, NULL));
     assert_int_equal(removed, 2);

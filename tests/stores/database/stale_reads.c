@@ -51,8 +51,8 @@ static void decide_everything(const char *url)
     char       token[HF_TOKEN_SIZE];
     int64_t    removed;
 
-    complete_name(client, "done", HF_ONCE_OPTIONS(.tries = 3));
-    expect_done(client, "done", HF_ONCE_OPTIONS(.tries = 3));
+    complete_name(client, "done", FOR_A_DAY(.tries = 3));
+    expect_done(client, "done", FOR_A_DAY(.tries = 3));
     detach_name(direct, "token", TOKEN_LEASE_MS, token);
     release_token(client, token);
     must_hold(direct, "token", 0, 0);

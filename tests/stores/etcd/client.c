@@ -80,7 +80,7 @@ static void once_takes_two_requests_and_a_done_name_one(void **state)
     (void)state;
     for (int i = 0; i < 40; i++) {
         snprintf(name, sizeof name, "once-%d", i);
-        assert_status(HF_OK, hf_once(&lock, client, name, HF_ONCE_OPTIONS(.request = i % 2 ? "r" : NULL), NULL, NULL));
+        assert_status(HF_OK, hf_once(&lock, client, name, FOR_A_DAY(.request = i % 2 ? "r" : NULL), NULL, NULL));
         must_acquire(owned(lock), WAIT_MS);
         assert_status(HF_OK, hf_complete(lock, "", 0, NULL));
         assert_status(HF_DONE, hf_acquire(lock, WAIT_MS, NULL, NULL));

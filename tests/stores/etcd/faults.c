@@ -233,10 +233,10 @@ static void lost_replies_change_no_outcome(void **state)
     (void)state;
     assert_status(HF_OK, with_lost_reply(call_acquire, lock, 1));
     assert_status(HF_OK, with_lost_reply(call_release, lock, 0));
-    assert_status(HF_OK, hf_once(&lock, client, "creates the lease of the marks", NULL, NULL, NULL));
+    assert_status(HF_OK, hf_once(&lock, client, "creates the lease of the marks", FOR_A_DAY(), NULL, NULL));
     must_acquire(owned(lock), HF_NOWAIT);
     assert_status(HF_OK, hf_complete(lock, "", 0, NULL));
-    assert_status(HF_OK, hf_once(&lock, client, "deaf", NULL, NULL, NULL));
+    assert_status(HF_OK, hf_once(&lock, client, "deaf", FOR_A_DAY(), NULL, NULL));
     must_acquire(owned(lock), HF_NOWAIT);
     assert_status(HF_OK, with_lost_reply(call_complete, lock, 0));
 }

@@ -57,7 +57,7 @@ static void a_client_certificate_names_the_user(void **state)
     hf_client *client =
         open_url(WAIT_MS, "etcds://localhost:%d/locks" QUIET "&%s", secure.port, tls_query("ca", "client"));
     hand_over(held_mutex(client, "job"), client);
-    assert_status(HF_OK, hf_once(&once, client, "a reply of several TLS records", NULL, NULL, NULL));
+    assert_status(HF_OK, hf_once(&once, client, "a reply of several TLS records", FOR_A_DAY(), NULL, NULL));
     must_acquire(owned(once), HF_NOWAIT);
     assert_status(HF_OK, hf_complete(once, result, sizeof result, NULL));
     assert_status(HF_DONE, hf_acquire(once, HF_NOWAIT, NULL, NULL));
@@ -152,7 +152,7 @@ static void once_needs_the_right_to_write_marks(void **state)
     permit("readwrite", "narrow/job/");
     permit("readwrite", "narrow/_holdfast/clients/");
     hf_client *client = open_url(WAIT_MS, "etcd://locker:secret@%s/narrow", plain.address);
-    assert_status(HF_OK, hf_once(&once, client, "job", NULL, NULL, NULL));
+    assert_status(HF_OK, hf_once(&once, client, "job", FOR_A_DAY(), NULL, NULL));
     assert_status(HF_EREFUSED, hf_acquire(owned(once), WAIT_MS, NULL, NULL));
     held_mutex(client, "job");
 }

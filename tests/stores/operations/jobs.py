@@ -39,6 +39,7 @@ class Jobs:
     def start(self, verb, name, *options, lease_s=None, until_file="log"):
         if verb == "once":
             self.keys.add(name)
+            options = ("--keep", "1d", *options)
         wait = [] if "--standby" in options else ["-w", "1h"]  # also for a store that cannot be opened
         job = ["sh", "-c", JOB, "job", name, until_file]
         return self.call(verb, name, *wait, "--watchdog", str(lease_s or self.lease_s), *options, name, "--", *job)

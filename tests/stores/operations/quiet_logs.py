@@ -104,10 +104,11 @@ def use_locks():
 
 
 def use_marks():
-    for line in ("once work true", "once --result work true", "once --force work true", "wait work",
-                 "once --every day --after work job true", "jobs", "jobs job", "jobs --forget job", "break --yes work"):
+    for line in ("once --keep 1d --result work true", "once --keep 1d --result work true",
+                 "once --keep 1d --force work true", "wait work", "once --every day --after work job true", "jobs",
+                 "jobs job", "jobs --forget job", "break --yes work"):
         holdfast(line)
-    holdfast("once --tries 1 failure false", 1)
+    holdfast("once --keep 1d --tries 1 failure false", 1)
     holdfast("wait -w 1.5 work", BUSY)
     holdfast("run --queue 1 queue true")
 

@@ -36,7 +36,7 @@ static hf_lock *must_once(hf_client *client, const char *name)
 {
     hf_lock *once;
 
-    assert_status(HF_OK, hf_once(&once, client, name, NULL, NULL, NULL));
+    assert_status(HF_OK, hf_once(&once, client, name, FOR_A_DAY(), NULL, NULL));
     return once;
 }
 

@@ -19,7 +19,7 @@ static hf_lock *acquire_once(hf_client *client, const char *name, const hf_once_
     hf_lock *lock;
     hf_error err;
 
-    assert_status_err(HF_OK, hf_once(&lock, client, name, options, NULL, &err), &err);
+    assert_status_err(HF_OK, hf_once(&lock, client, name, options != NULL ? options : FOR_A_DAY(), NULL, &err), &err);
     assert_status_err(expected, hf_acquire(lock, 20000, NULL, &err), &err);
     return lock;
 }

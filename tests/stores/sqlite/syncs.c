@@ -56,7 +56,7 @@ static int complete_together(void)
     for (int i = 0; i < THREADS; i++) {
         char name[32];
         snprintf(name, sizeof name, "order%d", i);
-        assert_status(HF_OK, hf_once(&locks[i], client, name, NULL, HF_OPTIONS(.owner = HF_OWNER_HANDLE), NULL));
+        assert_status(HF_OK, hf_once(&locks[i], client, name, FOR_A_DAY(), HF_OPTIONS(.owner = HF_OWNER_HANDLE), NULL));
         must_acquire(locks[i], HF_NOWAIT);
     }
     counting = true;

@@ -416,7 +416,7 @@ static void a_polite_client_forgets_a_mark(void **state)
     hf_client *client = open_directly("break=polite");
     hf_lock   *once;
 
-    assert_status(HF_OK, hf_once(&once, client, "polite-once", NULL, NULL, NULL));
+    assert_status(HF_OK, hf_once(&once, client, "polite-once", FOR_A_DAY(), NULL, NULL));
     must_acquire(once, 20000);
     assert_status(HF_OK, hf_complete(once, NULL, 0, NULL));
     assert_status(HF_OK, hf_forget(once, 20000, NULL));

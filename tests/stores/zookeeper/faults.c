@@ -271,7 +271,7 @@ static void a_release_whose_reply_is_lost_reports_no_loss(void **state)
     hf_lock   *locks[] = {must_mutex(client, "cut-release", NULL), must_semaphore(client, "cut-permit", 2, NULL), NULL};
     const char *folders[] = {"cut-release", "cut-permit/leases", "cut-once"};
 
-    assert_status(HF_OK, hf_once(&locks[2], client, "cut-once", HF_ONCE_OPTIONS(.tries = 3), NULL, NULL));
+    assert_status(HF_OK, hf_once(&locks[2], client, "cut-once", FOR_A_DAY(.tries = 3), NULL, NULL));
     for (size_t i = 0; i < sizeof locks / sizeof locks[0]; i++) {
         int rule;
         must_acquire(locks[i], 20000);

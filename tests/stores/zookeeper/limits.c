@@ -124,7 +124,7 @@ static void a_full_quota_refuses_new_locks_but_no_renewal(void **state)
     must_acquire(held, 20000);
     assert_over_quota(must_mutex(client, "mutex", NULL));
     assert_over_quota(must_semaphore(client, "semaphore", 2, NULL));
-    assert_status(HF_OK, hf_once(&once, client, "once", NULL, NULL, NULL));
+    assert_status(HF_OK, hf_once(&once, client, "once", FOR_A_DAY(), NULL, NULL));
     assert_over_quota(once);
     assert_true(warns_of(client, "quota"));
     assert_status(HF_OK, hf_renew(held, 0, NULL));

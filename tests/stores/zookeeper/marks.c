@@ -78,7 +78,7 @@ static int trips_of(const char *name, const hf_once_options *once, int expected)
 static void a_free_key_takes_two_trips_and_a_done_key_one(void **state)
 {
     (void)state;
-    const hf_once_options *counted = HF_ONCE_OPTIONS(.request = "request");
+    const hf_once_options *counted = FOR_A_DAY(.request = "request");
 
     assert_int_equal(trips_of("trips/plain", NULL, HF_OK), 2);
     assert_int_equal(trips_of("trips/plain", NULL, HF_DONE), 1);
@@ -90,8 +90,8 @@ static void a_free_key_takes_two_trips_and_a_done_key_one(void **state)
 static void a_bound_on_the_tries_takes_one_more_trip(void **state)
 {
     (void)state;
-    assert_int_equal(trips_of("trips/bounded", HF_ONCE_OPTIONS(.tries = 3), HF_OK), 3);
-    assert_int_equal(trips_of("trips/bounded", HF_ONCE_OPTIONS(.tries = 3), HF_DONE), 1);
+    assert_int_equal(trips_of("trips/bounded", FOR_A_DAY(.tries = 3), HF_OK), 3);
+    assert_int_equal(trips_of("trips/bounded", FOR_A_DAY(.tries = 3), HF_DONE), 1);
 }
 
 /* The servers do this within a minute or so. */
@@ -130,7 +130,7 @@ static int trips_of_a_mutex(const char *name)
 static void a_nightly_key_takes_no_more_trips_than_a_nightly_mutex(void **state)
 {
     (void)state;
-    const hf_once_options *counted = HF_ONCE_OPTIONS(.request = "r");
+    const hf_once_options *counted = FOR_A_DAY(.request = "r");
     int                    pair = trips_of_a_mutex("nightly/mutex");
 
     for (int night = 0; night < 3; night++) {
@@ -167,7 +167,7 @@ static hf_lock *once_of(hf_client *client, const char *name, const hf_once_optio
 static void a_far_client_takes_fewer_trips(void **state)
 {
     (void)state;
-    const hf_once_options *counted = HF_ONCE_OPTIONS(.request = "r"), *twice = HF_ONCE_OPTIONS(.tries = 2);
+    const hf_once_options *counted = FOR_A_DAY(.request = "r"), *twice = FOR_A_DAY(.tries = 2);
     proxy                 *far = start_far_proxy(server.port, 105);
     hf_client             *client = open_at(proxy_port(far), "", 90000, 4000);
 
@@ -188,7 +188,7 @@ static void a_far_client_takes_fewer_trips(void **state)
 static void tries_on_new_folders_end_at_the_limit(void **state)
 {
     (void)state;
-    const hf_once_options *twice = HF_ONCE_OPTIONS(.tries = 2);
+    const hf_once_options *twice = FOR_A_DAY(.tries = 2);
     hf_client             *client = open_directly("");
 
     fail_a_try("limit", twice);
@@ -202,7 +202,7 @@ static void tries_on_new_folders_end_at_the_limit(void **state)
 static void a_late_try_spares_a_new_mark(void **state)
 {
     (void)state;
-    const hf_once_options *counted = HF_ONCE_OPTIONS(.request = "r");
+    const hf_once_options *counted = FOR_A_DAY(.request = "r");
     hf_client             *late = open_via_proxy(""), *client = open_directly("");
     hf_lock               *lock;
     acquirer               a = {0};
@@ -332,7 +332,7 @@ static void lost_replies_count_one_try_and_keep_the_result(void **state)
     char       result[8] = "";
 
     lose_next_reply();
-    lock = hold_once(client, "lost", HF_ONCE_OPTIONS(.tries = 1));
+    lock = hold_once(client, "lost", FOR_A_DAY(.tries = 1));
     fence = hf_fence(lock);
     lose_next_reply();
     assert_int_not_equal(hf_complete(lock, "first", 5, NULL), HF_LOST);
@@ -383,7 +383,7 @@ static void delete_tree(const char *path)
 static void an_operator_may_delete_all_marks(void **state)
 {
     (void)state;
-    const hf_once_options *counted = HF_ONCE_OPTIONS(.tries = 2);
+    const hf_once_options *counted = FOR_A_DAY(.tries = 2);
     hf_client             *client = open_directly("");
     hf_lock               *lock = hold_once(client, "deleted", counted);
 
@@ -414,7 +414,7 @@ static int acquire_forced(hf_client *client, const char *name)
     hf_lock *lock;
     int      status;
 
-    assert_status(HF_OK, hf_once(&lock, client, name, NULL, NULL, NULL));
+    assert_status(HF_OK, hf_once(&lock, client, name, FOR_A_DAY(), NULL, NULL));
     assert_status(HF_OK, hf_force(lock, 20000, NULL, NULL));
     status = hf_acquire(lock, 20000, NULL, NULL);
     hf_free(lock);
@@ -462,7 +462,7 @@ static void assert_refused_without_write(hf_client *client, const char *name, co
     hf_lock   *lock;
 
     assert_int_equal(zoo_set_acl(raw, path, -1, &(struct ACL_vector){1, &no_write}), ZOK);
-    assert_status(HF_OK, hf_once(&lock, client, name, NULL, NULL, NULL));
+    assert_status(HF_OK, hf_once(&lock, client, name, FOR_A_DAY(), NULL, NULL));
     assert_status(HF_EREFUSED, hf_acquire(lock, 20000, NULL, NULL));
     assert_true(raw_await_count(raw, folder_of(name), 0));
     assert_int_equal(zoo_set_acl(raw, path, -1, &ZOO_OPEN_ACL_UNSAFE), ZOK);
@@ -475,7 +475,7 @@ static void a_read_only_mark_or_bucket_refuses_the_work(void **state)
     hf_client *client = open_directly("");
     char       path[200];
 
-    fail_a_try("protected", HF_ONCE_OPTIONS(.tries = 2));
+    fail_a_try("protected", FOR_A_DAY(.tries = 2));
     snprintf(path, sizeof path, "%s", mark_of("protected"));
     assert_refused_without_write(client, "protected", path);
     assert_int_equal(zoo_delete(raw, path, -1), ZOK);

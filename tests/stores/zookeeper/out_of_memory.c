@@ -35,7 +35,7 @@ static bool use_once(hf_client *client, const char *name)
     hf_lock *lock;
     bool     twice;
 
-    if (hf_once(&lock, client, name, HF_ONCE_OPTIONS(.tries = 2), NULL, NULL) != HF_OK)
+    if (hf_once(&lock, client, name, FOR_A_DAY(.tries = 2), NULL, NULL) != HF_OK)
         return true;
     twice = hf_acquire(lock, HF_NOWAIT, NULL, NULL) == HF_OK && hf_complete(lock, "result", 6, NULL) == HF_OK &&
             hf_acquire(lock, HF_NOWAIT, NULL, NULL) == HF_OK;

@@ -35,9 +35,8 @@ the logger "holdfast".
 The default store
 -----------------
 The functions of this module use `default_store`. Its URL is $HOLDFAST_STORE, or else the URL in /etc/holdfast/store.
-Without either, it is the user's SQLite file, which excludes no other machine. If that file is used because the variable
-is set but empty, you get a warning. Windows has no SQLite store, so it needs a URL. `configure(url)` replaces the
-default store, and `Store(url)` opens another one.
+Without either, the first use raises InvalidArgument. On one machine, HOLDFAST_STORE=sqlite: names the user's local
+file, except on Windows. `configure(url)` replaces the default store, and `Store(url)` opens another one.
 
 asyncio, gevent and Trio
 ------------------------

@@ -7,13 +7,11 @@ import copy
 import os
 import sys
 import threading
-import warnings
 from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext
 from weakref import WeakSet
 
 from . import _aio, _green, _records, _system
-from ._claims import log
 from ._errors import Closed, Error, InvalidArgument, Unreachable, Unsupported
 from ._metrics.meter import Meter
 from ._metrics.process import this_process
@@ -133,22 +131,12 @@ class Connection:
         _system.refuse_test_store_of_parent(url)
         client = Client(url, *self._options, self._require_shared)
         self.shown_url = os.fsdecode(client.url())
-        self._warn_of_narrow_reach(url)
         # A child must open the same store, even with another environment or working directory.
         _, separator, parameters = (url or "").partition("?")
         self._url = self.shown_url + separator + parameters if self.shown_url.startswith("sqlite:") else url
         self.meter().client = self._client = client
         _close_with_worker(self)
         return client
-
-    def _warn_of_narrow_reach(self, url: str | None) -> None:
-        if not url and "" in (url, self._url):
-            empty = "HOLDFAST_STORE is set but" if url == "" else "the store's URL is"
-            text = f"{empty} empty, so locks are in {self.shown_url} and exclude no other machine; give a URL"
-            warnings.warn(text, RuntimeWarning, stacklevel=1)
-        elif not url and "SUDO_USER" in os.environ and os.isatty(2):
-            text = "sudo drops HOLDFAST_STORE, so locks are in %s; write the store's URL into /etc/holdfast/store"
-            log.warning(text, self.shown_url)
 
 
 class DefaultConnection:

@@ -228,7 +228,7 @@ class Factory:
     ) -> Once | PerCall:
         """Return a `Once`: a context manager and decorator for work that is to be done once.
 
-            with holdfast.once("charge:1001", request={"cents": 3477}) as job:
+            with holdfast.once("charge:1001", keep=30 * 86400, request={"cents": 3477}) as job:
                 if not job.done:
                     job.result = charge()
 
@@ -242,9 +242,9 @@ class Factory:
             request: The content to which the name is bound: text, bytes, a list or a dict. The order of a dict's keys
                 does not matter. If the first caller gave `{"cents": 3477}`, a caller with `{"cents": 5000}`, or with no
                 request, gets Mismatch.
-            keep: How long the store remembers the outcome, counted from the end of the work. The default is a day. With
-                `every`, the mark always outlasts its period, and `keep` can only make it last longer. The most is
-                366 days; `once_in()` has no such limit.
+            keep: How long the store remembers the outcome, counted from the end of the work. Give `keep` or
+                `every`. With `every`, the mark always outlasts its period, and `keep` can only make it last longer.
+                The most is 366 days; `once_in()` has no such limit.
             tries: How often the work may be started without a success. With `tries=3`, callers get GaveUp after three
                 failures. By default there is no limit.
             every: Makes the work a job that succeeds once in each period. With a cron expression such as "0 3 * * 1-5",
@@ -330,5 +330,5 @@ class Factory:
             **fields,
         )
         if client := self._connection.resolve().current():
-            Claim(client, spec)  # reports a wrong name or option here, and not at the first acquire
+            Claim(client, spec.beside_database())  # reports a wrong name or option here, and not at the first acquire
         return Lock([(self._connection, spec)], timeout_ms(options.get("timeout")), options.get("on_lost"), reentrant)

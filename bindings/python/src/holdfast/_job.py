@@ -60,9 +60,12 @@ class Job(_result.Outcome, Stamped):
             the work is done.
     """
 
-    def __init__(self, template: Lock) -> None:
+    def __init__(self, template: Lock, in_database: bool = False) -> None:
         super().__init__()
         connection, spec = template._targets[0]
+        self._keep_ms = spec.keep_ms
+        if in_database:
+            spec = spec.beside_database()
         if spec.every:  # a wait for the store must not move the call into the next period
             spec = spec._replace(begun_ms=now_ms())
         self._lock = _JobLock([(connection, spec)], template._wait_ms, template._on_lost, reentrant=False)
@@ -222,12 +225,12 @@ class Job(_result.Outcome, Stamped):
 
     def _mark(self) -> Mark:
         spec = self._lock._targets[0][1]
-        return Mark.of(spec.name, spec.request, spec.keep_ms, self._lock.claim.period)
+        return Mark.of(spec.name, spec.request, self._keep_ms, self._lock.claim.period)
 
     def _least_keep_ms(self) -> int:
         """Return how long the row of an earlier success was kept at least."""
         period, keep_ms = self._lock.claim.period, self._lock._targets[0][1].keep_ms
-        return max(keep_ms, period[2] + _DAY_MS) if period else keep_ms or _DAY_MS
+        return max(keep_ms, period[2] + _DAY_MS) if period else keep_ms
 
     def _stamps(self) -> list[str]:
         """Return the stamps to guard. The mark orders the runs of one key, so only a periodic job needs its stamp."""

@@ -51,10 +51,10 @@ class Once:
     an exception marks the name as done, even if it ends by `return` or `break`. So work that stops early must raise.
     The name is then released without a success, and the next caller tries.
 
-    Entering the block raises Busy after the `timeout`, Mismatch for another `request`, and GaveUp if no `tries` are
-    left. The end of the block raises LockLost if the lock was lost, and then the name is not marked as done. If the
-    store is out of reach, it waits to write the mark for the rest of the lease, but at most 30 seconds. After that it
-    raises Unreachable, and the work may run again.
+    Entering the block raises InvalidArgument without `keep` or `every`, Busy after the `timeout`, Mismatch for another
+    `request`, and GaveUp if no `tries` are left. The end of the block raises LockLost if the lock was lost, and then
+    the name is not marked as done. If the store is out of reach, it waits to write the mark for the rest of the lease,
+    but at most 30 seconds. After that it raises Unreachable, and the work may run again.
     """
 
     _stores_result = True
@@ -79,6 +79,8 @@ class Once:
         retries: int | None = None,
     ) -> Transaction[Job]:
         """Return a `Transaction` that commits the work together with its mark, and then marks the store too.
+
+        It needs neither `keep` nor `every`, and without them the database keeps the mark for ever.
 
         It writes the same row as `once_in()`. Choose it if you need `tries`, if `holdfast show` should know the job, or
         if a duplicate should wait without occupying a connection. It cannot run inside an open transaction. If the
@@ -179,13 +181,13 @@ class _Form:
 
     def _begin(self, flow: Flow) -> AbstractContextManager[Job]:
         """The lock comes first, so that a failed wait for it costs the job no try."""
-        attempt = partial(_attempt, Job(self._once._template))
+        attempt = partial(_attempt, Job(self._once._template, in_database=True))
         complete(flow.require_idle(may_ask=True))
         return self._lock._around_transaction(flow, attempt, []) if self._lock else attempt(flow, None, [])
 
     @asynccontextmanager
     async def _begin_async(self, flow: Flow) -> AsyncIterator[Job]:
-        job, lock = Job(self._once._template), self._lock
+        job, lock = Job(self._once._template, in_database=True), self._lock
         await flow.require_idle(may_ask=True)
         around = lock._around_transaction_async(flow) if lock else _without_lock()
         async with around as (_, stamps), _attempt_async(job, flow, stamps):

@@ -16,6 +16,7 @@ Seconds = Union[float, timedelta]
 
 FOREVER = 2**63 - 1
 STORE_KEEP_MAX_MS = 366 * 86_400_000
+_COPY_KEEP_MS = 86_400_000
 DATABASE_KEEP_MAX_MS = 10**14  # over 3,000 years
 
 
@@ -39,6 +40,11 @@ class Spec(NamedTuple):
     offset_ms: int = 0
     begun_ms: int = 0  # now_ms() at the start of a periodic job's call
     period: str | None = None
+
+    def beside_database(self) -> Spec:
+        """If the database keeps a mark for ever, the store's copy only spares duplicates a transaction."""
+        is_for_ever = self.kind == "once" and not (self.keep_ms or self.every)
+        return self._replace(keep_ms=_COPY_KEEP_MS) if is_for_ever else self
 
 
 class WaitSpec(NamedTuple):

@@ -24,18 +24,17 @@ class Store(Factory):
 
     Args:
         url: The store's URL, such as "redis://localhost", "postgresql://app@db/shop" or "memory:". The default is
-            $HOLDFAST_STORE, or else the URL in /etc/holdfast/store, or else the user's SQLite file.
+            $HOLDFAST_STORE, or else the URL in /etc/holdfast/store. "sqlite:" is the user's local file.
         note: A text for callers that find one of this store's locks busy. A lock's own `note` replaces it.
         watchdog: The lease of a lock that has no fixed `lease`. The default is 30 s. Holdfast renews this lease after
             each third of it. On a server, the lock of a holder that dies stays taken for up to this time.
         server_timeout: The longest wait for each reply of the store. The default is the URL's, or else 2 s.
         lazy: If true, the store connects on first use, and not now. An acquire then tries to connect until its timeout.
             An acquire without a timeout tries only once, so that a wrong URL cannot make it hang.
-        require_shared: If true, SQLite and "memory:" are refused, because they exclude no other machine. Use it in
-            production, so that a missing $HOLDFAST_STORE does not give each machine its own locks.
+        require_shared: If true, SQLite and "memory:" are refused, because they exclude no other machine.
 
     Raises:
-        InvalidArgument: The URL or an option is wrong.
+        InvalidArgument: No store is named, or the URL or an option is wrong.
         Unsupported: This build does not have that kind of store, or `require_shared` has refused it.
         Unreachable: The store did not answer.
         StoreError: The store has refused the connection, for example because of a wrong password.

@@ -16,7 +16,7 @@ from ._options import STORE_KEEP_MAX_MS, Spec
 
 _STEM_MAX = 960  # a longer name is cut here, and its hash is appended
 _DAY_MS = 86_400_000
-_MARGIN_MS = 3 * _DAY_MS  # covers the default `keep`, and the retention of a period's mark
+_MARGIN_MS = 3 * _DAY_MS  # covers the retention of a period's mark
 
 
 def _fnv1a(name: bytes) -> int:

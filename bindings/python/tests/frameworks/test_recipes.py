@@ -283,22 +283,22 @@ def test_trap_of_a_lock_inside_a_transaction(db, local):
 
 
 def test_trap_of_once_inside_a_transaction(db, local):
-    with db.transaction(force_rollback=True), local.once("order"):
+    with db.transaction(force_rollback=True), local.once("order", keep=3600):
         db.execute("INSERT INTO orders(account) VALUES(1)")
-    with local.once("order") as job:
+    with local.once("order", keep=3600) as job:
         assert job.done
     assert column(db, "SELECT id FROM orders") == []
 
 
 def test_both_traps_in_the_atomic_of_django(db, local):
     with closing(django_connection("postgresql", os.environ["DATABASE_URL"])) as django, atomic(django.alias):
-        with local.lock("account:1"), local.once("deposit"), django.cursor() as cursor:
+        with local.lock("account:1"), local.once("deposit", keep=3600), django.cursor() as cursor:
             cursor.execute("UPDATE account SET balance = 1")
         with local.lock("account:1"):
             assert column(db, "SELECT balance FROM account") == [0]
-        for guard in local.lock("account:1"), local.once("order"):
+        for guard in local.lock("account:1"), local.once("order", keep=3600):
             with pytest.raises(holdfast.TransactionError, match="open"), guard.transaction(django):
                 pytest.fail("entered")
         django.set_rollback(True)
-    with local.once("deposit") as job:
+    with local.once("deposit", keep=3600) as job:
         assert job.done and column(db, "SELECT balance FROM account") == [0]

@@ -19,9 +19,8 @@ def python(*arguments):
     return subprocess.run([sys.executable, *arguments], input="", capture_output=True, text=True, timeout=120)
 
 
-@pytest.mark.parametrize("url", [None, "sqlite:locks.db"])
-def test_without_a_server_the_error_names_the_stores(url, monkeypatch):
-    monkeypatch.delenv("HOLDFAST_STORE", raising=False)
+@pytest.mark.parametrize("url", ["sqlite:", "sqlite:locks.db"])
+def test_without_a_server_the_error_names_the_stores(url):
     with pytest.raises(holdfast.Unsupported) as refusal:
         holdfast.Store(url)
     assert all(store in str(refusal.value) for store in ("memory", "redis", "postgresql"))
@@ -30,7 +29,7 @@ def test_without_a_server_the_error_names_the_stores(url, monkeypatch):
 def test_the_default_store_falls_back_to_nothing(monkeypatch):
     monkeypatch.delenv("HOLDFAST_STORE", raising=False)
     monkeypatch.setattr(holdfast, "default_store", holdfast.Store(lazy=True))
-    with pytest.raises(holdfast.Unsupported), holdfast.lock("a"):
+    with pytest.raises(holdfast.InvalidArgument), holdfast.lock("a"):
         pytest.fail("entered")
 
 
@@ -75,7 +74,7 @@ def test_many_tasks_wait_for_a_job(holdfast_store):
     async def main():
         waits = asyncio.gather(*(holdfast.wait_async("job", timeout=120) for _ in range(50)))
         await asyncio.sleep(0)
-        async with holdfast.once("job"):
+        async with holdfast.once("job", keep=3600):
             assert not waits.done()
         await waits
 
@@ -126,7 +125,7 @@ except KeyboardInterrupt:
     [
         "store.fair(name).acquire()",
         "asyncio.run(store.fair(name).acquire_async())",
-        "store.once(name, fair=True, force=True).__enter__()",
+        "store.once(name, fair=True, force=True, keep=3600).__enter__()",
         "store.wait(name)",
         "asyncio.run(store.wait_async(name))",
     ],

@@ -130,7 +130,7 @@ static void a_writable_replica_takes_no_mark(void **state)
     hf_client *client = must_open();
     hf_lock   *lock;
 
-    assert_status(HF_OK, hf_once(&lock, client, "work", NULL, NULL, NULL));
+    assert_status(HF_OK, hf_once(&lock, client, "work", FOR_A_DAY(), NULL, NULL));
     must_acquire(lock, 2000);
     demote_but_stay_writable();
     assert_status(HF_EUNREACHABLE, hf_complete(lock, NULL, 0, NULL));

@@ -12,7 +12,7 @@ static hf_lock *must_once(hf_client *client, const char *name)
 {
     hf_lock *lock;
 
-    assert_status(HF_OK, hf_once(&lock, client, name, HF_ONCE_OPTIONS(.tries = 1), NULL, NULL));
+    assert_status(HF_OK, hf_once(&lock, client, name, FOR_A_DAY(.tries = 1), NULL, NULL));
     return lock;
 }
 

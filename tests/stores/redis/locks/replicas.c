@@ -291,7 +291,7 @@ static void a_completion_and_a_detach_succeed_only_when_confirmed(void **state)
     char       token[HF_TOKEN_SIZE];
 
     (void)state;
-    assert_status(HF_OK, hf_once(&once, client, "job", NULL, NULL, NULL));
+    assert_status(HF_OK, hf_once(&once, client, "job", FOR_A_DAY(), NULL, NULL));
     must_acquire(once, SOON_MS);
     must_acquire(lock, SOON_MS);
     redis_stop(replica);
@@ -338,8 +338,8 @@ static void a_mark_that_only_the_master_has_is_not_reported_as_done(void **state
     hf_lock   *first, *second;
 
     (void)state;
-    assert_status(HF_OK, hf_once(&first, other, "job", NULL, NULL, NULL));
-    assert_status(HF_OK, hf_once(&second, client, "job", NULL, NULL, NULL));
+    assert_status(HF_OK, hf_once(&first, other, "job", FOR_A_DAY(), NULL, NULL));
+    assert_status(HF_OK, hf_once(&second, client, "job", FOR_A_DAY(), NULL, NULL));
     redis_stop(replica);
     must_acquire(first, HF_NOWAIT);
     assert_status(HF_OK, hf_complete(first, "result", 6, NULL));
@@ -359,7 +359,7 @@ static void an_unconfirmed_grant_uses_no_try(void **state)
     hf_lock   *once;
 
     (void)state;
-    assert_status(HF_OK, hf_once(&once, client, "job", HF_ONCE_OPTIONS(.tries = 1), NULL, NULL));
+    assert_status(HF_OK, hf_once(&once, client, "job", FOR_A_DAY(.tries = 1), NULL, NULL));
     redis_stop(replica);
     assert_status(HF_ENOQUORUM, hf_acquire(once, HF_NOWAIT, NULL, NULL));
     redis_cont(replica);

@@ -377,7 +377,7 @@ static void once_is_refused_at_once_without_the_right_to_write_marks(void **stat
     for (size_t i = 0; i < sizeof rules / sizeof rules[0]; i++) {
         set_user(ALL_COMMANDS, rules[i]);
         assert_status_err(HF_OK, open_user(&client, "?prefix=app:&fence=redisson", &err), &err);
-        assert_status(HF_OK, hf_once(&once, client, "job", NULL, NULL, NULL));
+        assert_status(HF_OK, hf_once(&once, client, "job", FOR_A_DAY(), NULL, NULL));
         assert_status_err(HF_EREFUSED, hf_acquire(once, HF_NOWAIT, NULL, &err), &err);
         assert_int_equal(redis_int(server, "EXISTS app:job holdfast_mark:{app:job}"), 0);
         hf_free(once);
