@@ -124,7 +124,7 @@ function(hf_test_command)
     LABELS "${tier};${folder};${T_GUARDS}"
     TIMEOUT ${T_TIMEOUT}
     COST ${T_TIMEOUT} # long tests start first, so that none runs alone at the end
-    ENVIRONMENT "HF_TEST_DIR=${dir};XDG_STATE_HOME=${dir};${HF_SANITIZER_ENV};${T_ENV}"
+    ENVIRONMENT "HF_TEST_DIR=${dir};${HF_SANITIZER_ENV};${T_ENV}"
     ENVIRONMENT_MODIFICATION "HOLDFAST_STORE=set:sqlite://${dir}/default.db;HOLDFAST_TRACE=unset:")
 endfunction()
 

@@ -19,7 +19,7 @@ endif()
 set(pytest ${HF_PYTHON} -B -m pytest -q -rA -s -p no:cacheprovider)
 set(env HOLDFAST=$<TARGET_FILE:holdfast_cli> HF_TEST_PYTHON=${HF_PYTHON})
 set(parts exit_codes kill loss terminal admin once every tokens stamps run_options times named_store hosts
-          periods leaders descendants nested_readers store_file force paused_waiter leftovers notify forget)
+          periods leaders descendants nested_readers store_file force paused_waiter leftovers notify forget local_file)
 if(JANSSON_FOUND)
   list(APPEND parts serve self_test)
 endif()

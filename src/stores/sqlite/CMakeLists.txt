@@ -1,6 +1,6 @@
 # The embedded store: one SQLite file, for the processes of one machine.
 target_sources(holdfast_objects PRIVATE
-  files/fifo.c files/listener.c files/path.c files/space.c files/spares.c files/user_groups.c
+  files/default_path.c files/fifo.c files/listener.c files/path.c files/space.c files/spares.c files/user_groups.c
   files/vfs.c files/wal_files.c files/write_queue.c
   locks/attempt.c locks/detach.c locks/group.c locks/list.c locks/marks.c locks/read_queue.c locks/release.c
   locks/renew.c locks/transaction.c

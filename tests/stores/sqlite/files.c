@@ -329,22 +329,6 @@ static void an_unreadable_file_is_refused(void **state)
     expect_role("open", url_in(folder, "l.db"), folder, "HF_EREFUSED");
 }
 
-static void the_default_path_follows_xdg(void **state)
-{
-    const char *folder = fresh_folder();
-    char        path[PATH_MAX + 64];
-
-    (void)state;
-    if (geteuid() == 0)
-        assert_int_equal(chown(folder, UNPRIVILEGED_ID, UNPRIVILEGED_ID), 0);
-    snprintf(path, sizeof path, "%s/state", folder);
-    setenv("XDG_STATE_HOME", path, 1);
-    expect_role("open", "sqlite:", folder, "HF_OK");
-    assert_int_equal(mode_of(folder, "state"), 0700);
-    assert_int_equal(mode_of(folder, "state/holdfast"), 0700);
-    assert_int_equal(mode_of(folder, "state/holdfast/locks.db"), 0600);
-}
-
 static void a_full_disk_is_survived(void **state)
 {
     (void)state;
@@ -524,7 +508,6 @@ int main(int argc, char **argv)
         cmocka_unit_test(a_relative_path_survives_chdir),
         cmocka_unit_test(an_unwritable_folder_is_refused),
         cmocka_unit_test(an_unreadable_file_is_refused),
-        cmocka_unit_test(the_default_path_follows_xdg),
         cmocka_unit_test(a_full_disk_is_survived),
         cmocka_unit_test(a_time_namespace_is_refused),
         cmocka_unit_test(a_closed_fifo_raises_no_sigpipe),

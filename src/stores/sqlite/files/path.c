@@ -14,32 +14,14 @@
 #include "base/id.h"
 #include "base/os/system.h"
 #include "base/url/ignored_options.h"
+#include "stores/sqlite/files/default_path.h"
 #include "stores/sqlite/files/user_groups.h"
-
-#define DEFAULT_FILE "holdfast/locks.db"
 
 static int fits(int len, size_t size, hf_error *err)
 {
     if (len < 0 || (size_t)len >= size)
         return hf__fail(err, HF_EINVALID, "the path of the lock database is too long");
     return HF_OK;
-}
-
-/* The user's state directory by the XDG rules, or /var/lib for root. */
-static int default_path(char *path, size_t size, hf_error *err)
-{
-    const char *state = getenv("XDG_STATE_HOME");
-    const char *home = getenv("HOME");
-
-    if (geteuid() == 0)
-        return fits(snprintf(path, size, "/var/lib/" DEFAULT_FILE), size, err);
-    if (state != NULL && state[0] == '/')
-        return fits(snprintf(path, size, "%s/" DEFAULT_FILE, state), size, err);
-    if (home != NULL && home[0] == '/')
-        return fits(snprintf(path, size, "%s/.local/state/" DEFAULT_FILE, home), size, err);
-    return hf__fail(err, HF_EINVALID,
-                    "neither XDG_STATE_HOME nor HOME is set, so there is no default place for the lock database; "
-                    "name one: sqlite:///path/to/locks.db");
 }
 
 /* Other programs mean no file by these names. As a file's name, each working directory would have its own locks. */
@@ -52,7 +34,7 @@ static bool names_memory(const hf_url *url)
     return strncmp(name, ":memory:", 8) == 0 && (name[8] == '\0' || name[8] == '?');
 }
 
-static int parse_path(char *path, size_t size, const hf_url *url, bool *is_default, hf_error *err)
+static int parse_path(char path[PATH_MAX], const hf_url *url, bool *is_default, hf_error *err)
 {
     *is_default = url->path == NULL || url->path[0] == '\0';
     if (url->host != NULL && url->host[0] != '\0')
@@ -63,8 +45,8 @@ static int parse_path(char *path, size_t size, const hf_url *url, bool *is_defau
     if (url->user != NULL || url->password != NULL)
         return hf__fail(err, HF_EINVALID, "%s names a user; a file has none", url->text);
     if (*is_default)
-        return default_path(path, size, err);
-    return fits(snprintf(path, size, "%s", url->path), size, err);
+        return hf__sqlite_default_path(path, err);
+    return fits(snprintf(path, PATH_MAX, "%s", url->path), PATH_MAX, err);
 }
 
 typedef struct permissions {
@@ -150,24 +132,6 @@ static int check_file_system(const char *folder, const char *file, hf_error *err
                         "put the lock database on a local disk, or use a store with a server",
                         file, fs.type);
     return HF_OK;
-}
-
-static int make_folders(char *folder, hf_error *err)
-{
-    for (char *p = folder + 1;; p++) {
-        char end = *p;
-        if (end != '/' && end != '\0')
-            continue;
-        *p = '\0';
-        if (mkdir(folder, 0700) != 0 && errno != EEXIST)
-            return hf__fail_sys(err, HF_EREFUSED, errno,
-                                "cannot create the folder %s for the lock database; name another place with "
-                                "sqlite:///path or HOLDFAST_STORE",
-                                folder);
-        *p = end;
-        if (end == '\0')
-            return HF_OK;
-    }
 }
 
 /* If an ancestor is world-writable and not sticky, any user could replace the folder below it. Any user could also
@@ -364,14 +328,14 @@ int hf__sqlite_path_open(hf__sqlite_path *path, const hf_url *url, hf_error *err
                         "sqlite:./:memory: for a file of that name");
     if ((status = parse_options(path, url, err)) != HF_OK)
         return status;
-    if (parse_path(wanted, sizeof wanted, url, &is_default, err) != HF_OK)
-        return HF_EINVALID;
+    if ((status = parse_path(wanted, url, &is_default, err)) != HF_OK)
+        return status;
     follow_own_link(wanted, sizeof wanted);
     if (split(wanted, folder, sizeof folder, &base, err) != HF_OK)
         return HF_EINVALID;
     if (check_file_system(folder, wanted, err) != HF_OK)
         return HF_EREFUSED;
-    if (is_default && make_folders(folder, err) != HF_OK)
+    if (is_default && hf__sqlite_make_folders(folder, err) != HF_OK)
         return HF_EREFUSED;
     if (realpath(folder, path->folder) == NULL || stat(path->folder, &st) != 0)
         return hf__fail_sys(err, HF_EREFUSED, errno, "the folder %s of the lock database cannot be used; make it first",

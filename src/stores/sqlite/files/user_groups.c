@@ -81,3 +81,17 @@ bool hf__user_group_is_private(gid_t gid)
     free(buffer);
     return result;
 }
+
+bool hf__user_home(char *home, size_t size)
+{
+    struct passwd entry, *user = NULL;
+    char         *buffer = malloc(ENTRY_BYTES);
+
+    hf__fork_gate_enter(&fork_gate);
+    if (buffer != NULL)
+        getpwuid_r(geteuid(), &entry, buffer, ENTRY_BYTES, &user);
+    hf__fork_gate_leave(&fork_gate);
+    bool found = user != NULL && (size_t)snprintf(home, size, "%s", user->pw_dir) < size;
+    free(buffer);
+    return found;
+}
