@@ -46,9 +46,10 @@ def test_mysql(site):  # noqa: F811
     url = site.mysql_pair(True)
     assert verdict(url).startswith("fine")
     assert "asynchronous" not in topics(findings(None, url), "note")
-    reader = ["mariadb-binlog", "--no-defaults", "--skip-ssl", "-R", "--stop-never", "-h127.0.0.1", "-uapp",
-              f"-P{urlsplit(url).port}", sql(url, "SHOW MASTER STATUS").split()[0]]
-    site.callback(site.enter_context(subprocess.Popen(reader, stdout=subprocess.DEVNULL)).kill)
+    log, position = sql(url, "SHOW MASTER STATUS").split()[:2]
+    sql(site.start("mysql", "--server-id=3"),
+        f"CHANGE MASTER TO MASTER_HOST = '127.0.0.1', MASTER_PORT = {urlsplit(url).port}, MASTER_USER = 'app',"
+        f" MASTER_LOG_FILE = '{log}', MASTER_LOG_POS = {position}; START REPLICA")
     eventually(lambda: "asynchronous" in topics(findings(None, url), "note"))
-    sql(site.replica, "STOP REPLICA; SET GLOBAL rpl_semi_sync_slave_enabled = OFF; START REPLICA")
+    sql(site.replica, "STOP REPLICA")
     eventually(lambda: verdict(url).startswith("danger: semi-synchronous, but too few replicas confirm"))

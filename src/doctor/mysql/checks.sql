@@ -91,14 +91,6 @@ SELECT IF(@silence >= 0, 'fine', 'note'),
             ELSE CONCAT('this account cannot take over, so a dead or frozen holder can block a name for ',
                         COALESCE(/*M! NULLIF(@@global.idle_write_transaction_timeout, 0), NULLIF(@@global.idle_transaction_timeout, 0), */ @@global.wait_timeout), ' s') END,
        IF(@silence >= 0, '', 'grant it EXECUTE on holdfast_silence')
----- idle
--- MySQL has only the timeout that also closes the idle connections of a pool.
-SELECT IF(idle_s <= 600, 'fine', 'note'),
-       CONCAT('the server ends an idle transaction after ', idle_s, ' s', IF(idle_s <= 600, '', ', and the rows of a dead holder stay locked that long')),
-       CASE WHEN idle_s <= 600 THEN ''
-            WHEN 0 /*M! + 1 */ THEN 'put this setting into the configuration too, and send SET GLOBAL idle_transaction_timeout = 60'
-            ELSE 'let your pools replace idle connections within 4 minutes, and send SET PERSIST wait_timeout = 300' END
-FROM (SELECT COALESCE(/*M! NULLIF(@@global.idle_write_transaction_timeout, 0), NULLIF(@@global.idle_transaction_timeout, 0), */ @@global.wait_timeout) AS idle_s) settings
 ---- engines
 SELECT 'note', CONCAT('tables that cannot roll back, so that a retry would repeat their writes: ', COUNT(*), ', such as ', MIN(t.table_name)),
        'convert those that your work writes with ALTER TABLE ... ENGINE = InnoDB'

@@ -141,11 +141,3 @@ HAVING count(*) > 0
 SELECT 'note', format('for take-over, %s lacks EXECUTE on %s', current_user, string_agg('holdfast_' || name, ', ')), 'grant it'
 FROM unnest('{await_name,earlier_holder,end_if_silent,lock_until,has_room,pass_unannounced}'::text[]) name
 WHERE NOT has_function_privilege(to_regproc('holdfast_' || name), 'EXECUTE') HAVING count(*) > 0
----- idle
-SELECT CASE WHEN idle_s <= 600 THEN 'fine' ELSE 'note' END,
-       coalesce('the server ends an idle transaction after ' || idle_s || ' s',
-                'nothing limits an idle transaction, so the rows of a dead holder can stay locked for hours'),
-       CASE WHEN idle_s <= 600 THEN '' ELSE format('send ALTER ROLE %I IN DATABASE %I SET idle_in_transaction_session_timeout = ''60s''',
-                                                   session_user, current_database()) END
-FROM (SELECT ceil(min(nullif(reset_val, '0')::int) / 1000.0) AS idle_s FROM pg_settings
-      WHERE name IN ('idle_in_transaction_session_timeout', 'transaction_timeout')) settings

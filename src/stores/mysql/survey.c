@@ -126,7 +126,7 @@ static void check_semi_sync_status(const hf__survey *s, const char *source)
                    "semi-synchronous, and set not to fall back; a failover must promote the replica that is furthest "
                    "ahead");
         if (is_known && count_replicas(s) > confirming)
-            hf__survey_others(s, "some readers of the binary log");
+            hf__survey_others(s, "every replica");
     }
 }
 

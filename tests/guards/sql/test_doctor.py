@@ -88,7 +88,7 @@ def test_a_healthy_database_has_no_danger_and_stays_as_it_is(shop):
     job.rollback()
     assert "fine schema" in findings and "danger" not in findings and contents(shop) == before
     if DIALECT != "sqlite":
-        assert re.findall(r"note (\w+)", findings) == ["commits", "idle"] and "for 45 s" in findings
+        assert re.findall(r"note (\w+)", findings) == ["commits"] and "for 45 s" in findings
         assert re.search(f"account: the rule is in force .*update.*balance.*{re.escape(OWN_LOCK)}", findings)
 
 

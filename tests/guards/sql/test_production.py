@@ -52,7 +52,6 @@ def shop(tmp_path):
 
 
 def test_each_forgotten_step_fails_only_for_production(shop):
-    shop(remedy(shop.url, "idle"))
     assert not dangers(shop.url)
     assert set(dangers(shop.url, "--store", "memory:")) == {"origin"}
     add_marks(shop, "old", 10_001, EXPIRED)
@@ -64,8 +63,10 @@ def test_each_forgotten_step_fails_only_for_production(shop):
 
 def test_the_idle_limit_frees_a_row_that_other_names_need(shop, empty_database):
     url = f"{empty_database.rpartition('/')[0]}/{shop.url.rpartition('/')[2]}"  # perhaps behind PgBouncer
-    shop(re.sub(r"\d+(?=(s')?$)", "2", remedy(shop.url, "idle")))
-    assert not dangers(url)
+    server = "PostgreSQL" if not IS_MYSQL else "MariaDB" if "MariaDB" in shop("SELECT VERSION()")[0][0] else "MySQL"
+    section = (ROOT / "docs/operation/take-over.md").read_text().partition("## Limit idle transactions")[2]
+    limit = re.search(rf"\| {server}[^|]*\| `(.*?)`", section)[1]
+    shop(re.sub(r"\d+(?=(s')?$)", "2", limit.replace("shop", url.rpartition("/")[2])))
     pooled, frozen = Session(url), Session(url)
     frozen.begin()
     frozen("guard", stamp(1, name="order:1"))
@@ -84,8 +85,6 @@ def test_the_idle_limit_frees_a_row_that_other_names_need(shop, empty_database):
 def test_the_checklist_of_mysql(shop):
     page, name = (ROOT / "docs/guide/mysql.md").read_text(), f"web_{uuid.uuid4().hex[:8]}"
     script = re.search(r"```sql\n(.*?)```", page, re.S)[1].replace("ON shop.", "ON ").replace("TO app", f"TO {name}")
-    if "MariaDB" in shop("SELECT VERSION()")[0][0]:
-        script = re.sub(r"SET PERSIST.*: ", "", script)
     apply_schema(shop.url, f"CREATE USER {name};\n{script}")
     options = re.search(r"doctor --production (.*) --guards", page)[1].split()
     assert not dangers(shop.url.replace("app@", f"{name}@"), *options)
@@ -107,7 +106,7 @@ def test_a_store_whose_fences_the_guards_would_refuse_is_named(shop):
     shop.guard(stamp(3 * 10**16))
     before = shop("SELECT * FROM holdfast_guards")
     assert "set epoch=4" in dangers(shop.url, "--store", "memory:")["fences"]
-    assert set(dangers(shop.url, "--store", "memory:?epoch=4")) == {"origin", "idle"}
+    assert set(dangers(shop.url, "--store", "memory:?epoch=4")) == {"origin"}
     assert shop("SELECT * FROM holdfast_guards") == before and shop.count("holdfast_done") == 0
 
 
@@ -125,7 +124,7 @@ def test_the_guard_gets_the_real_stamp(shop):
 
 @only("mysql")
 def test_an_account_that_cannot_read_the_fences_is_no_danger(shop):
-    assert set(dangers(account(shop)[1], "--store", "memory:")) == {"origin", "idle"}
+    assert set(dangers(account(shop)[1], "--store", "memory:")) == {"origin"}
 
 
 @only("mysql")
@@ -140,7 +139,7 @@ def test_a_new_database_is_told_to_install(tmp_path, right):
 def test_a_read_only_database_is_named(shop):
     name = shop.url.rpartition("/")[2]
     shop("SET GLOBAL read_only = 1" if IS_MYSQL else f"ALTER DATABASE {name} SET default_transaction_read_only = on")
-    assert set(dangers(shop.url)) == {"replica", "idle"} and "danger" not in doctor(shop.url)
+    assert set(dangers(shop.url)) == {"replica"} and "danger" not in doctor(shop.url)
 
 
 def test_a_dump_only_puts_the_trial_off(shop):
@@ -155,7 +154,7 @@ def test_the_sessions_of_another_account_need_rights(shop):
     assert IS_MYSQL or "note sessions" not in doctor(url)
     account(shop)
     note = re.search("note sessions: .*", doctor(url))[0]
-    assert set(dangers(url)) == {"idle"}
+    assert not dangers(url)
     grant = f"GRANT PROCESS, /*M! CONNECTION ADMIN */ /*!80000 CONNECTION_ADMIN */ ON *.* TO {name}"
     shop(grant if IS_MYSQL else note.partition(" send ")[2])
     assert "note sessions" not in doctor(url)
@@ -199,6 +198,7 @@ def test_the_default_rights_of_supabase_are_named(tmp_path):
     shop = new_database(tmp_path)
     shop("CREATE ROLE anon; ALTER DEFAULT PRIVILEGES IN SCHEMA public GRANT ALL ON TABLES TO anon")
     apply_schema(shop.url)
+    apply_schema(shop.url, output(HOLDFAST, "schema", "postgresql"))
     shop("ALTER TABLE holdfast_guards ENABLE ROW LEVEL SECURITY")
     assert remedy(shop.url, "anonymous") == "REVOKE ALL ON holdfast_done FROM anon"
     shop(remedy(shop.url, "anonymous"))
