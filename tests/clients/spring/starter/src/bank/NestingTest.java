@@ -69,6 +69,8 @@ class NestingTest {
         @Autowired
         Credits credits;
 
+        String range = "SELECT id FROM wallet WHERE id > 5 FOR UPDATE";
+
         @Autowired
         Wallets wallets;
 
@@ -116,6 +118,14 @@ class NestingTest {
         public boolean seesCommitsWithRange(int from) throws Exception {
             creditShop();
             JDBC.queryForList("SELECT id FROM wallet WHERE id > " + from + " FOR UPDATE");
+            return seesCommits();
+        }
+
+        @Locked(key = "'report'")
+        @Transactional
+        public boolean seesCommitsWithRangeInField() throws Exception {
+            creditShop();
+            JDBC.queryForList(range);
             return seesCommits();
         }
     }
@@ -209,6 +219,7 @@ class NestingTest {
             assertFalse(transfers.seesCommitsAlone());
             assertFalse(transfers.seesCommitsAtOwnLevel());
             assertFalse(transfers.seesCommitsWithRange(5));
+            assertFalse(transfers.seesCommitsWithRangeInField());
         });
     }
 

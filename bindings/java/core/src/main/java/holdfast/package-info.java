@@ -50,7 +50,7 @@ package holdfast;
  * A store's locks
  *     the API                       Store, Grant, Holder, ThreadLock, ThreadReadWriteLock, Permits
  *     one acquire                   CountedAcquire, Acquisition
- *     who holds what                Holds, Hold, Mode, HeldPermits
+ *     who holds what                Holds, Hold, Mode, HeldPermits, PlainReleases
  *     once and periodic jobs        Once, WriteWatch, HostZone
  *
  * Guards, marks and transaction locks in an open transaction

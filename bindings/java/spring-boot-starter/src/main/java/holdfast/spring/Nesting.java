@@ -4,7 +4,6 @@ package holdfast.spring;
 import java.io.IOException;
 import java.io.InputStream;
 import java.lang.reflect.Method;
-import java.lang.reflect.Modifier;
 import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
@@ -37,12 +36,12 @@ final class Nesting extends MethodVisitor {
     private static final Pattern LOCK_CALL = Pattern.compile(
             "holdfast/(spring/TransactionLocker\\.lockIn|Store\\.as(Fair)?Lock|(SpringGuards|Jdbc)\\.(join|lockIn))");
     private static final Pattern LOCKING_READ =
-            Pattern.compile("(?i)\\bfor(\\s|\\\\n)*(update|share)|in share mode|pessimistic");
+            Pattern.compile("(?is)for(\\s|\\\\n)*(update|share)|in share mode|pessimistic|insert\\b.*\\bselect");
     private static final List<Propagation> SUSPENDING = List.of(Propagation.REQUIRES_NEW, Propagation.NOT_SUPPORTED);
 
     private final ListableBeanFactory beans;
     private final Class<?> bean;
-    private final Set<Object> seen = new HashSet<>();
+    private final Set<String> seen = new HashSet<>();
     private boolean locksAgain;
     private boolean mayNeedGaps;
 
@@ -68,7 +67,8 @@ final class Nesting extends MethodVisitor {
         if (LOCK_CALL.matcher(owner + "." + name).matches()) locksAgain = true;
         visitLdcInsn(name);
         if (!seen.add(owner + "." + name + descriptor) || owner.matches("(\\[|java/|org/springframework/).*")) return;
-        Class<?> type = ClassUtils.resolveClassName(Type.getObjectType(owner).getClassName(), bean.getClassLoader());
+        Class<?> type = load(owner);
+        if (type.isAnonymousClass() && isOfApplication(type)) read(type, ".*");
         for (Method called : ReflectionUtils.getAllDeclaredMethods(type)) {
             if (!called.getName().equals(name)
                     || !Type.getMethodDescriptor(called).equals(descriptor)) continue;
@@ -91,9 +91,15 @@ final class Nesting extends MethodVisitor {
         if (value instanceof Handle code) visitMethodInsn(0, code.getOwner(), code.getName(), code.getDesc(), false);
     }
 
+    /** A statement in a field gets its text in a constructor, or in the initialiser of its class. */
     @Override
     public void visitFieldInsn(int opcode, String owner, String name, String descriptor) {
         visitLdcInsn(name.replace('_', ' '));
+        if (descriptor.equals("Ljava/lang/String;") && isOfApplication(load(owner))) read(load(owner), "<.*");
+    }
+
+    private Class<?> load(String name) {
+        return ClassUtils.resolveClassName(Type.getObjectType(name).getClassName(), bean.getClassLoader());
     }
 
     private Stream<Class<?>> receivers(Class<?> type) {
@@ -109,7 +115,7 @@ final class Nesting extends MethodVisitor {
     /** Such a method has its statement in a file of XML. */
     private boolean hidesStatement(Method called, Class<?> type) {
         return called.getAnnotations().length == 0
-                && isOfApplication(called)
+                && isOfApplication(called.getDeclaringClass())
                 && typesOfBeans(type, BeanFactory.FACTORY_BEAN_PREFIX)
                         .anyMatch(factory -> factory.getSimpleName().equals("MapperFactoryBean"));
     }
@@ -120,11 +126,11 @@ final class Nesting extends MethodVisitor {
         if (Methods.has(method, Async.class.getName()) || (own != null && SUSPENDING.contains(own.propagation())))
             return;
         if (Methods.isAnnotated(method)) locksAgain = true;
-        if (isOfApplication(method) || Methods.isAnnotated(method)) read(method);
+        if (isOfApplication(method.getDeclaringClass()) || Methods.isAnnotated(method)) read(method);
     }
 
-    private boolean isOfApplication(Method method) {
-        return rootOf(method.getDeclaringClass()).equals(rootOf(bean));
+    private boolean isOfApplication(Class<?> type) {
+        return rootOf(type).equals(rootOf(bean));
     }
 
     /** The application's classes begin with the same package as the bean, such as com.shop. */
@@ -133,16 +139,18 @@ final class Nesting extends MethodVisitor {
     }
 
     private void read(Method method) {
-        if (Modifier.isAbstract(method.getModifiers()) || !seen.add(method)) return;
-        String signature = method.getName() + Type.getMethodDescriptor(method);
+        read(method.getDeclaringClass(), Pattern.quote(method.getName() + Type.getMethodDescriptor(method)));
+    }
+
+    private void read(Class<?> owner, String signatures) {
+        if (!seen.add(owner.getName() + " " + signatures)) return;
         ClassVisitor finder = new ClassVisitor(api) {
             @Override
             public MethodVisitor visitMethod(
                     int access, String name, String descriptor, String generic, String[] thrown) {
-                return signature.equals(name + descriptor) ? Nesting.this : null;
+                return (name + descriptor).matches(signatures) ? Nesting.this : null;
             }
         };
-        Class<?> owner = method.getDeclaringClass();
         try (InputStream file = owner.getResourceAsStream(ClassUtils.getClassFileName(owner))) {
             new ClassReader(file).accept(finder, ClassReader.SKIP_DEBUG | ClassReader.SKIP_FRAMES);
         } catch (IOException e) {
