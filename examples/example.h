@@ -30,7 +30,7 @@ static inline void expect(bool condition, const char *what)
     exit(1);
 }
 
-/* Opens the store given by the first argument, or $HOLDFAST_STORE, or the embedded store. */
+/* Opens the store given by the first argument, or else $HOLDFAST_STORE. */
 static inline hf_client *example_open(int argc, char *argv[])
 {
     hf_client *client;

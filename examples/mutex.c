@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 
 /* The smallest complete program: acquire a lock, do the work, release it. A second instance waits for the first. The
- * store is the first argument, or $HOLDFAST_STORE, or the embedded store. */
+ * store is the first argument, such as sqlite:, or else $HOLDFAST_STORE. */
 #include <holdfast.h>
 #include <stdio.h>
 

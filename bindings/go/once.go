@@ -13,8 +13,8 @@ const markPatience = 30 * time.Second
 
 // Once runs work under the mutex of this name, unless the work has succeeded before, and returns the result of the run
 // that succeeded. If another caller is running the work, Once waits for that run. A success leaves a mark in the store,
-// by default for a day. The store keeps a result of at most 64 KiB. If the result is larger, only the caller that ran
-// the work gets it, and later callers get [ErrResultLost].
+// with a result of at most 64 KiB. If the result is larger, only the caller that ran the work gets it, and later
+// callers get [ErrResultLost].
 //
 // The context of the work ends with ctx, or at a loss. Work that stops early must return an error, such as ctx.Err(),
 // because nil means that the work is complete; see [Interruptible]. Work that fails, panics or loses its lock gets no

@@ -101,9 +101,8 @@ groups:
         annotations:
           summary: "The job {{ $labels.name }} has succeeded, but its output is incomplete"
           action: >-
-            Run "holdfast show NAME" for the host and the cause, such as a full disk. Then print the output with
-            "holdfast once --result". Repeat the job with --force if that is safe. Otherwise accept the run: give its
-            usual line --force, and "true" as the command.
+            Run "holdfast show NAME" for the host and the cause, such as a full disk. Repeat the job with --force if
+            that is safe. Otherwise accept the run: give its usual line --force, and "true" as the command.
 
       - alert: HoldfastClockWrong
         expr: max by (store, host) (abs(holdfast_job_clock_skew_seconds)) > 60

@@ -55,8 +55,8 @@ def test_go_first_lock_waits_for_a_rival(run, server):
 def test_go_service_of_the_manual(run, server):
     program, url = CLIENTS / "go-service", server("postgresql")
     run("go", "build", "-o", program, "./service", cwd=CLIENT / "examples")
-    local = subprocess.run([program], env={**os.environ, "HOLDFAST_STORE": "memory:"}, capture_output=True, timeout=60)
-    assert local.returncode == 1 and b"excludes no other machine" in local.stderr
+    unnamed = subprocess.run([program], env={**os.environ, "HOLDFAST_STORE": ""}, capture_output=True, timeout=60)
+    assert unnamed.returncode == 1 and b"no store is named" in unnamed.stderr
     with Worker([program], HOLDFAST_STORE=url) as service:
         assert service.line().startswith("invoice of")
         with standing_by([program], url, "billing") as successor:

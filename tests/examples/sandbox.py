@@ -121,6 +121,7 @@ class Sandbox:
                             ("Europe/Berlin", NOON_ZONE), ("/etc/holdfast", self.path("etc")),
                             ("--every '*/5 ", f"--every '{(time.gmtime().tm_min - 1) % 5}/5 ")):
             text = text.replace(name, value)
+        text = re.sub(r"(?m)^export HOLDFAST_STORE=sqlite:( .*)?$|HOLDFAST_STORE=sqlite: ", "", text)
         is_local = not self.on_url or self.url.startswith("sqlite:")
         return re.sub(" --require-shared,?", "", text) if is_local else text
 

@@ -15,7 +15,7 @@ const stopping = new AbortController();
 process.on('SIGTERM', () => stopping.abort());
 process.on('SIGINT', () => stopping.abort());
 
-const store = await open(process.env.HOLDFAST_STORE, { shared: true });
+const store = await open(process.env.HOLDFAST_STORE);
 
 try {
   await store.lead('mailer', sendMail, { signal: stopping.signal });

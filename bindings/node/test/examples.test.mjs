@@ -56,7 +56,7 @@ describe('the examples', { concurrency: true, timeout: 2 * PATIENCE }, () => {
     assert.match(await text(response), /_held 1\n.*# EOF\n$/s);
   });
 
-  test('service refuses a local store', async () => {
-    await assert.rejects(runExample('service', { ...process.env, HOLDFAST_STORE: 'memory:' }), /HF_EUNSUPPORTED/);
+  test('service needs a named store', async () => {
+    await assert.rejects(runExample('service', { ...process.env, HOLDFAST_STORE: '' }), /no store is named/);
   });
 });

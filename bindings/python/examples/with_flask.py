@@ -12,7 +12,6 @@ from flask_sqlalchemy import SQLAlchemy
 
 import holdfast
 
-holdfast.configure(require_shared=True)
 app = Flask(__name__)
 app.config["SQLALCHEMY_DATABASE_URI"] = os.environ["DATABASE_URL"]
 db = SQLAlchemy(app)

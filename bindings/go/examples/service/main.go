@@ -26,7 +26,7 @@ func main() {
 func serve() error {
 	signalled, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
 	defer stop()
-	store, err := holdfast.Open(signalled, "", holdfast.RequireShared())
+	store, err := holdfast.Open(signalled, "")
 	if err != nil {
 		return err
 	}

@@ -21,10 +21,10 @@ TIMEOUT = 60
 
 
 def write_recipes():
-    """Write the files of docs/guide/frameworks.md into the current folder. The tests give them a local store."""
+    """Write the files of docs/guide/frameworks.md into the current folder."""
     page = (ROOT / "docs/guide/frameworks.md").read_text("utf-8")
     for file, code in re.findall(r"^```python\n# (\S+)\n(.*?)^```", page, re.M | re.S):
-        Path(file).write_text(code.replace("holdfast.configure(require_shared=True)\n", ""))
+        Path(file).write_text(code)
 
 
 def environment(**more):

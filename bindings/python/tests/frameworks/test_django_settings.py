@@ -43,7 +43,7 @@ def project(bank):
 def manage(project, *words, settings="", status=0):
     """Return what the command has written to its standard error."""
     base = Path(__file__).with_name("apps").joinpath("bank/settings.py").read_text()
-    recipe = example_with("HOLDFAST_DEFAULT_STORE", "frameworks.md")
+    recipe = example_with('INSTALLED_APPS += ["holdfast.django"]', "frameworks.md")
     Path("settings.py").write_text("\n".join([base, SETTINGS, recipe, settings]))
     command = [sys.executable, "-B", "-m", "django", *words, "--settings=settings"]
     env = environment(DATABASE_URL=project.url, HOLDFAST_STORE="memory:")
@@ -71,7 +71,8 @@ def test_a_deployment(project):
 
 @only("psycopg-plain")
 def test_mistakes_are_reported(project):
-    assert "no other machine" in manage(project, "shell", "-c", "import holdfast; holdfast.default_store.url", status=1)
+    use, shared = "import holdfast; holdfast.default_store.url", "HOLDFAST_DEFAULT_STORE = {'require_shared': True}"
+    assert "no other machine" in manage(project, "shell", "-c", use, settings=shared, status=1)
     for setting in "HOLDFAST_TAKE_OVER", "HOLDFAST_DEFAULT_STORE":
         assert f"ImproperlyConfigured: {setting}" in manage(project, "check", settings=f"{setting} = 'on'", status=1)
     skipping = "DATABASES['default']['TEST'] = {'MIGRATE': False}"

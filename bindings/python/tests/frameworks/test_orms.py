@@ -51,7 +51,7 @@ def test_flask(vault, load, redis_url, monkeypatch):
         reply = shop.app.test_client().post("/accounts/1/orders", json={"cents": 5}, headers={"Idempotency-Key": key})
         return reply.json["balance"]
 
-    monkeypatch.setenv("HOLDFAST_STORE", redis_url)  # the example refuses a local store
+    monkeypatch.setenv("HOLDFAST_STORE", redis_url)
     shop, keys = load("with_flask", vault.url.replace(":", f"+{vault.driver}:", 1)), iter("abcabc")
     with closing(holdfast.default_store):
         assert sorted(concurrently(order, 6)) == [-15, -15, -10, -10, -5, -5] and vault.balance == -15
