@@ -72,9 +72,9 @@ def test_a_failure_or_a_repeat_leaves_the_backup_intact(fleet):
 
 
 @pytest.mark.parametrize("scheduler", NIGHTLY)
-def test_a_host_with_a_local_store_runs_nothing(fleet, scheduler):
-    code, output = fleet.complete("a", f"HOLDFAST_STORE=sqlite:own.db {NIGHTLY[scheduler]}")
-    assert code == 69 and "a shared store is required" in output and not fleet.started()
+def test_a_host_without_a_store_runs_nothing(fleet, scheduler):
+    code, output = fleet.complete("a", f"HOLDFAST_STORE= {NIGHTLY[scheduler]}")
+    assert code == 64 and "no store is named" in output and not fleet.started()
 
 
 def test_the_night_outlasts_a_pause_of_the_store(fleet):
