@@ -18,7 +18,7 @@ import { runPart, undo } from './sql/part';
 import { transactionOf } from './sql/recognise';
 import { hasSqlState, refusesSavepoints } from './sql/refusals';
 import { Scope } from './sql/scope';
-import { refuseResultCache, type Session } from './sql/session';
+import { checkRefresh, refuseResultCache, renewObjects, type Session } from './sql/session';
 import { run } from './sql/statements';
 import { meterAtHand } from './transaction/context';
 
@@ -57,14 +57,21 @@ interface Terms {
 
 const inOnce = new WeakSet<object>();
 
-export async function guard(transaction: object, stamps: string[], waiter: Waiter): Promise<void> {
+export async function guard(
+  transaction: object,
+  stamps: string[],
+  waiter: Waiter,
+  refresh?: readonly object[],
+): Promise<void> {
   const session = transactionOf(transaction);
   checkStamps(stamps);
+  checkRefresh(refresh);
   refuseResultCache(session);
   const stopWatching = watchTakeOvers(session, waiter);
   surviveEnd(session);
   try {
     await (session.kind === 'driver' ? join(session, stamps) : guardInScope(session, stamps));
+    await renewObjects(session, refresh);
     await sweepSometimes(session);
   } catch (error) {
     if (hasSqlState(error, '45205')) await endSilentLater(session, stamps, waiter);
@@ -82,8 +89,6 @@ async function guardInScope(session: Session, stamps: string[]): Promise<void> {
     return joinOnMysql(session, stamps);
   });
   noteGuard(session, stamps);
-  await session.flush?.(); // the clear would drop pending writes
-  await session.clear?.();
 }
 
 export function checkStamps(stamps: string[]): void {
@@ -187,6 +192,7 @@ async function runOnce(
 async function workAndClose(session: Session, scope: Scope, work: () => unknown, options: Options): Promise<unknown> {
   options.signal?.throwIfAborted();
   const endPermissions = watchPermissions(session);
+  const undoChanges = session.checkpoint?.() ?? session.clear;
   try {
     const value = await work();
     await session.flush?.();
@@ -197,7 +203,7 @@ async function workAndClose(session: Session, scope: Scope, work: () => unknown,
     return result;
   } catch (error) {
     await endPermissions(); // undoing the work can free its transaction locks
-    await session.clear?.(); // or a later flush would write the work without its mark
+    await undoChanges?.(); // or a later flush would write the work without its mark
     throw error;
   }
 }

@@ -7,6 +7,7 @@ import { listNames } from './names';
 import type { LockOptions } from './options';
 import { errorOf, failure, periodMarkOf, type PeriodMark, type Reply } from './protocol';
 import { onAbort } from './signals';
+import type { RefreshOption } from './sql/session';
 import { warnSparingly } from './warning';
 
 const RELEASED_BEFORE = failure('HF_NOT_OWNER', 'the grant was released before');
@@ -149,9 +150,9 @@ export class Grant {
    *   the wait ends, `HF_ETRANSACTION` if no transaction is open, and `HF_EUNSUPPORTED` for a grant without a stamp,
    *   such as a reader's. Roll back after each of these
    */
-  async guard(transaction: object): Promise<void> {
+  async guard(transaction: object, { refresh }: RefreshOption = {}): Promise<void> {
     this.#guarded = false;
-    await guard(transaction, this.stamps, { meter: this.#meter ?? withoutStore, names: this.names });
+    await guard(transaction, this.stamps, { meter: this.#meter ?? withoutStore, names: this.names }, refresh);
     this.#guarded = true;
   }
 

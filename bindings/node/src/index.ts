@@ -28,7 +28,7 @@ export type {
 } from './options';
 export { installGuards, pruneGuards, type InstallOptions } from './schema';
 export { adapt } from './sql/recognise';
-export type { Dialect, Hooks } from './sql/session';
+export type { Dialect, Hooks, RefreshOption } from './sql/session';
 export { open, Store } from './store';
 export { transaction } from './transaction';
 export { isInDoubt } from './transaction/doubt';

@@ -23,9 +23,8 @@ import { Turn } from './turn';
  * await db.transaction((tx) => lockIn(tx, ['account:7', 'account:8'], () => transfer(tx)));
  * ```
  *
- * Read what the locks protect inside the work. An ORM's cache is flushed and cleared before the work, and flushed after
- * it. A call inside the work of another with the same transaction and names does not clear the cache again. If the work
- * fails, its error is thrown, and the rollback is left to the caller.
+ * Read what the locks protect inside the work. MikroORM's earlier entities get the values of their rows before the
+ * work, and are flushed after it. If the work fails, its error is thrown, and the rollback is left to the caller.
  *
  * The work must neither commit nor roll back, and must await its statements. On MySQL, it must not release a savepoint
  * from before the call, or leave one of its own open.
@@ -74,7 +73,7 @@ export async function lockIn(transaction: object, names: unknown, third?: unknow
   const session = transactionOf(transaction);
   const terms = termsOf(names, work !== undefined, options);
   refuseResultCache(session);
-  const call = { manager: transaction, digests: new Set(terms.digests) };
+  const call = { manager: transaction, digests: new Set(terms.digests), refresh: terms.refresh };
   const overlap = terms.hasWork && enclosingOf(session)?.overlap;
   const perform = (): Promise<unknown> => withFreshCache(session, call, work as (() => unknown) | undefined);
   surviveEnd(session);

@@ -6,11 +6,12 @@ import type { Meter } from '../metrics/meter';
 import { checkNames } from '../names';
 import { digestOf } from '../sql/mark';
 import { findSession } from '../sql/recognise';
+import { checkRefresh, type RefreshOption } from '../sql/session';
 import { meterAtHand } from '../transaction/context';
 import { invalid } from '../transaction/options';
 
 /** The options of `lockIn()`. */
-export interface LockInOptions {
+export interface LockInOptions extends RefreshOption {
   /**
    * The longest wait in milliseconds, after which the call rejects with `HF_BUSY`. The default is 10,000, and
    * `Infinity` means the default.
@@ -29,7 +30,7 @@ export interface LockInOptions {
   takeOverThrough?: { getConnection: unknown };
 }
 
-export interface Terms {
+export interface Terms extends RefreshOption {
   names: string[];
   meter: Meter;
   /** The keys of the names' rows, in the order in which every client locks them. */
@@ -63,14 +64,15 @@ export function termsOf(given: unknown, hasWork: boolean, options: unknown = {})
   };
 }
 
-function checkOptions(options: unknown): Pick<Terms, 'limit' | 'pool'> {
+function checkOptions(options: unknown): Pick<Terms, 'limit' | 'pool' | 'refresh'> {
   if (Object.prototype.toString.call(options) !== '[object Object]') {
     throw invalid('after the names, lockIn() takes a function and options; pass several names as an array');
   }
-  const { wait, takeOverThrough: pool, ...others } = options as LockInOptions;
-  if (Object.keys(others).length > 0) throw invalid('lockIn() has only the options wait and takeOverThrough');
+  const { wait, refresh, takeOverThrough: pool, ...others } = options as LockInOptions;
+  if (Object.keys(others).length > 0) throw invalid('lockIn() has only the options wait, refresh and takeOverThrough');
+  checkRefresh(refresh);
   if (pool !== undefined && !isMysqlPool(pool)) throw invalid('takeOverThrough must be a pool of mysql2 or mariadb');
-  return { limit: new Limit(wait), pool };
+  return { limit: new Limit(wait), pool, refresh };
 }
 
 function isMysqlPool(pool: unknown): boolean {

@@ -19,6 +19,15 @@ export interface Hooks {
   flush?(): unknown;
 }
 
+/** The option of the calls that lock or guard. */
+export interface RefreshOption {
+  /**
+   * With MikroORM, the entities, or their classes, that may have a new version. After a lock, each earlier entity has
+   * the values of its row. A new version of a row that is not named here fails the call with `HF_ETRANSACTION`.
+   */
+  refresh?: readonly object[];
+}
+
 /** Runs `body` in a new transaction. It rolls back if `body` rejects. */
 export type Transact = (body: (transaction: unknown) => Promise<unknown>) => unknown;
 
@@ -42,6 +51,10 @@ export interface Session extends Hooks {
   readonly usesPostgresJs?: boolean;
   /** Names the option, if one makes the library answer all queries from a cache. */
   readonly resultCache?: string;
+  /** In place of `clear`: gives the ORM's objects the values of their rows, and sends its pending writes. */
+  renew?(refresh: readonly object[]): Promise<void>;
+  /** Returns a function that gives the ORM's objects their present state back, after a rollback. */
+  checkpoint?(): () => void;
   /** Sends SQL without parameters, and returns a promise of the library's own form of the response. */
   send(sql: string): unknown;
   /** Whether no transaction is open, as far as the client knows. It is missing or undefined if the client does not. */
@@ -52,6 +65,19 @@ export interface Session extends Hooks {
 
 export function hasLibraryEnded(session: Session): boolean {
   return session.kind === 'library' && session.isIdle?.() === true;
+}
+
+export function checkRefresh(refresh: unknown): void {
+  if (refresh === undefined || (Array.isArray(refresh) && refresh.every(isObject))) return;
+  throw new HoldfastError('HF_EINVALID', 'refresh must be an array of entities or of their classes');
+}
+
+/** Makes an ORM read what the last holder has written. */
+export async function renewObjects(session: Session, refresh: readonly object[] = []): Promise<void> {
+  if (session.renew) return session.renew(refresh);
+  if (refresh.length > 0) throw new HoldfastError('HF_EINVALID', 'the option refresh needs MikroORM');
+  await session.flush?.(); // the clear would drop pending writes
+  await session.clear?.();
 }
 
 export function refuseResultCache({ resultCache }: Session): void {

@@ -9,7 +9,7 @@ import { surviveEnd } from '../sql/connection';
 import { transactionOf } from '../sql/recognise';
 import { codeOf, findServerError, messageOf, translateConflict, translateRefusal } from '../sql/refusals';
 import { nested, type Terms } from '../sql/scope';
-import { refuseResultCache, type Hooks, type Session } from '../sql/session';
+import { refuseResultCache, type Session } from '../sql/session';
 import { mayAutocommit } from '../sql/statements';
 import { within } from '../timers';
 import type { Transactor } from './begin';
@@ -46,7 +46,7 @@ export interface Outcome {
   isRepeat?: boolean;
 }
 
-export type Work = (transaction: unknown, hooks: Hooks) => Promise<Outcome>;
+export type Work = (transaction: unknown, session: Session) => Promise<Outcome>;
 
 export class Attempt {
   /** Until the work begins, a transaction that has failed can begin again. */
@@ -69,6 +69,7 @@ export class Attempt {
   #scope?: OuterScope;
   /** By the wall clock, which also counts a suspend. */
   #openedAt = 0;
+  #undoChanges?: () => void;
   #isClosed = false;
   #hasLostConnection = false;
   /** An error of the body that says more than whatever `begin` has made of it. */
@@ -83,6 +84,15 @@ export class Attempt {
 
   /** Returns only after a commit. It does not end while the work runs, so that the locks outlast the work. */
   async run(): Promise<Outcome> {
+    try {
+      return await this.#run();
+    } catch (error) {
+      this.#undoChanges?.(); // or a retry would repeat them, and a later flush would write them without the lock
+      throw error;
+    }
+  }
+
+  async #run(): Promise<Outcome> {
     const [ending] = await Promise.allSettled([this.#begin()]);
     this.#stage = 'over';
     this.#hasLostConnection = ending.status === 'rejected' && isClosedConnection(ending.reason);
@@ -231,6 +241,7 @@ export class Attempt {
       afterEnd: this.#afterEnd,
       overlap: this.#overlap,
     };
+    this.#undoChanges = session.checkpoint?.();
     return enclose(session, outer, () => this.#work(transaction, session));
   }
 

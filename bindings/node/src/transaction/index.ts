@@ -10,7 +10,7 @@ import type { PeriodMark } from '../protocol';
 import { decodeResult, encodeAsJson, encodeExactly, RESULT_MAX } from '../result';
 import { digestOf, finiteKeep, STORE_KEEP_MAX } from '../sql/mark';
 import { nested, type Terms } from '../sql/scope';
-import type { Hooks } from '../sql/session';
+import { renewObjects, type Session } from '../sql/session';
 import { sleep } from '../timers';
 import { Attempt, type Outcome, type Work } from './attempt';
 import { transactorOf, type Transactor } from './begin';
@@ -128,8 +128,8 @@ async function withLocks(call: Call): Promise<Outcome> {
     const done = await (acquired && keepingAlive(call.transactor.connection, acquired));
     if (done) return await confirm(call, done);
     const terms = termsOf(call, locks.stamps, locks.periodMark);
-    outcome = await withReopenings(call, terms, (tx, hooks) =>
-      call.limit.excluding(() => perform(call, locks, tx, hooks)),
+    outcome = await withReopenings(call, terms, (tx, session) =>
+      call.limit.excluding(() => perform(call, locks, tx, session)),
     );
     return outcome;
   } finally {
@@ -181,12 +181,12 @@ function termsOf({ options, limit }: Call, stamps: string[], periodMark: PeriodM
   return { stamps, limit, mark };
 }
 
-async function perform({ work, options, tally }: Call, locks: Locks, tx: unknown, hooks: Hooks): Promise<Outcome> {
+async function perform({ work, options, tally }: Call, locks: Locks, tx: unknown, session: Session): Promise<Outcome> {
   const state = { isRunning: true, meter: tally.meter };
   const workWithHooks = async (context: TransactionContext) => {
-    await hooks.clear?.();
+    await renewObjects(session, options.refresh);
     const value = await work(tx, context);
-    await hooks.flush?.(); // it may give the result its generated ids
+    await session.flush?.(); // it may give the result its generated ids
     return value;
   };
   try {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 /** The public types of `transaction()`. */
 import type { LockOptions } from '../options';
+import type { RefreshOption } from '../sql/session';
 
 declare const transactionType: unique symbol;
 
@@ -66,7 +67,7 @@ export interface TransactionContext {
 export type TransactionWork<Tx, T> = (transaction: Tx, context: TransactionContext) => T | PromiseLike<T>;
 
 /** The options of `transaction()` that need no store. Times are in milliseconds. */
-export interface KeyOptions {
+export interface KeyOptions extends RefreshOption {
   /**
    * The work is done once for this key, of 1 to 2,048 bytes in UTF-8. Later callers get the first result.
    * A key that is `undefined` is refused.

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MIT
 /** Ordinary programs with an ORM's objects and caches. Each has FOR UPDATE as its control. */
 import assert from 'node:assert/strict';
-import { after, before, describe, test, type TestContext } from 'node:test';
+import { after, before, describe, test } from 'node:test';
 import { EntitySchema, LockMode, MikroORM, RequestContext, type Collection, type Options } from '@mikro-orm/core';
 import type { SqlEntityManager as Em } from '@mikro-orm/postgresql';
-import { adapt, installGuards, lockIn, onceIn, type Begin } from 'holdfast-locks';
+import { adapt, HoldfastError, installGuards, lockIn, onceIn, type Begin } from 'holdfast-locks';
 import { DataSource } from 'typeorm';
 import type { Target } from '../library.mjs';
 import { never, newName, query, refused, store, targets } from './bank.mjs';
@@ -13,22 +13,66 @@ interface Wallet {
   id: string;
   balance: number;
   untracked: number;
-  entries: Collection<{ id: string; wallet: Wallet }>;
+  note: string | null;
+  settings: { limits: number[] };
+  address: { city: string; zip: string };
+  entries: Collection<Entry>;
 }
 
+interface Entry {
+  id: string;
+  wallet: Wallet;
+  paid?: boolean;
+}
+
+interface Bill {
+  region: string;
+  id: string;
+  amount: number;
+  version?: number;
+}
+
+const Address = new EntitySchema({
+  name: 'Address',
+  embeddable: true,
+  properties: { city: { type: 'string' }, zip: { type: 'string' } },
+});
 const Wallet = new EntitySchema<Wallet>({
   name: 'Wallet',
   properties: {
     id: { type: 'string', primary: true },
     balance: { type: 'number' },
     untracked: { type: 'number', trackChanges: false },
+    note: { type: 'string', nullable: true },
+    settings: { type: 'json' },
+    address: { kind: 'embedded', entity: 'Address' },
     entries: { kind: '1:m', entity: 'Entry', mappedBy: 'wallet', orphanRemoval: true },
   },
 });
-const Entry = new EntitySchema<{ id: string; wallet: Wallet }>({
+const Entry = new EntitySchema<Entry>({
   name: 'Entry',
-  properties: { id: { type: 'string', primary: true }, wallet: { kind: 'm:1', entity: 'Wallet' } },
+  properties: {
+    id: { type: 'string', primary: true },
+    wallet: { kind: 'm:1', entity: 'Wallet' },
+    paid: { type: 'boolean', default: false },
+  },
 });
+const Bill = new EntitySchema<Bill>({
+  name: 'Bill',
+  properties: {
+    region: { type: 'string', primary: true },
+    id: { type: 'string', primary: true },
+    amount: { type: 'number' },
+    version: { type: 'number', version: true },
+  },
+});
+
+const TABLES = [
+  'wallet (id VARCHAR(64) PRIMARY KEY, balance INT, untracked INT, note TEXT, settings JSON, address_city TEXT, ' +
+    'address_zip TEXT)',
+  'entry (id VARCHAR(64) PRIMARY KEY, wallet_id VARCHAR(64), paid BOOLEAN DEFAULT FALSE)',
+  'bill (region VARCHAR(8), id VARCHAR(64), amount INT, version INT DEFAULT 1, PRIMARY KEY (region, id))',
+];
 
 /** Runs the body in a transaction. Its `lock` takes the lock, and returns the wallet as it is under that lock. */
 type Run = <T>(em: Em, id: string, body: (em: Em, lock: () => Promise<Wallet>) => Promise<T>) => Promise<T>;
@@ -60,35 +104,50 @@ const LOCKS = {
 
 async function ormOf({ url, isMysql }: Target, options: Options = {}): Promise<MikroORM> {
   const { defineConfig } = await import(isMysql ? '@mikro-orm/mysql' : '@mikro-orm/postgresql');
-  return MikroORM.init(defineConfig({ clientUrl: url, ensureDatabase: false, entities: [Wallet, Entry], ...options }));
+  const entities = [Wallet, Address, Entry, Bill];
+  return MikroORM.init(defineConfig({ clientUrl: url, ensureDatabase: false, entities, ...options }));
 }
 
-function warningsIn(t: TestContext): string[] {
-  const warnings: string[] = [];
-  t.mock.method(process, 'emitWarning', (line: string) => warnings.push(line));
-  return warnings;
-}
+type Call = <T>(em: Em, work: (em: Em) => T | PromiseLike<T>, refresh?: object[]) => Promise<T>;
+
+/** Each call that locks or guards, in a transaction of its own. */
+const CALLS: Record<string, Call> = {
+  lockIn: (em, work, refresh) => em.transactional((tx) => lockIn(tx, newName(), () => work(tx), { refresh })),
+  guard: (em, work, refresh) =>
+    store.withLock(newName(), (grant) => em.transactional((tx) => grant.guard(tx, { refresh }).then(() => work(tx)))),
+  transaction: (em, work, refresh) => store.transaction(newName(), (fn) => em.transactional(fn), work, { refresh }),
+};
 
 for (const target of process.env.HF_QUICK ? targets.slice(0, 1) : targets) {
   describe(`entities at ${target.url}`, () => {
     let orm: MikroORM;
     const newRequest = () => orm.em.fork() as Em;
     const row = (id: string) => newRequest().findOneOrFail(Wallet, id, { populate: ['entries'] });
-    const isFirst = target === targets[0]; // a process gets each warning once
+    const isFirst = target === targets[0];
 
     async function newWallet(): Promise<string> {
-      return newRequest().insert(Wallet, { id: newName(), balance: 100, untracked: 100 });
+      const [id, em] = [newName(), newRequest()];
+      const values = { note: 'new', settings: { limits: [1] }, address: { city: 'Oslo', zip: '1' } };
+      em.create(Wallet, { id, balance: 100, untracked: 100, ...values });
+      return em.flush().then(() => id);
     }
 
+    async function earlierWallet(): Promise<{ em: Em; id: string; wallet: Wallet; set: (sql: string) => unknown }> {
+      const [em, id] = [newRequest(), await newWallet()];
+      const set = (sql: string) => query(target, `UPDATE wallet SET ${sql} WHERE id = '${id}'`);
+      return { em, id, wallet: await find(em, id), set };
+    }
+
+    const addEntry = (wallet: string, paid = false) => newRequest().insert(Entry, { id: newName(), wallet, paid });
+
     before(async () => {
-      await query(target, 'CREATE TABLE wallet (id VARCHAR(64) PRIMARY KEY, balance INT, untracked INT)');
-      await query(target, 'CREATE TABLE entry (id VARCHAR(64) PRIMARY KEY, wallet_id VARCHAR(64))');
+      for (const table of TABLES) await query(target, `CREATE TABLE ${table}`);
       orm = await ormOf(target);
     });
 
     after(async () => {
       await orm.close();
-      await query(target, 'DROP TABLE wallet, entry');
+      await query(target, 'DROP TABLE wallet, entry, bill');
     });
 
     test('the first transaction leaves its entities to the request, also through orm.em', async () => {
@@ -177,69 +236,163 @@ for (const target of process.env.HF_QUICK ? targets.slice(0, 1) : targets) {
         describe(`${name} in ${way}`, () => declarePrograms(run));
       }
 
-      test(`${way}: a find after the commit reads the row again`, async () => {
-        const [em, id] = [newRequest(), await newWallet()];
-        await transact(em, async (tx) => {
-          await find(tx, id);
-          await lockIn(tx, id, () => tx.nativeUpdate(Wallet, id, { balance: 7 }));
-        });
-        assert.equal((await find(em, id)).balance, 7);
-      });
-
-      test(`${way}: a change that would undo the work is refused`, async () => {
-        const [em, id] = [newRequest(), await newWallet()];
-        const older = await transact(em, async (tx) => {
-          const wallet = await find(tx, id);
-          await lockIn(tx, id, async () => ((await find(tx, id)).balance += 10));
-          return wallet;
-        });
-        older.balance -= 5;
-        await refused(em.flush(), 'HF_ETRANSACTION', /Wallet.*loaded again/);
-        await em.flush();
-        assert.equal((await row(id)).balance, 110);
-      });
-
-      test(`${way}: a change under a later lock is refused, and never written`, async () => {
-        const [em, id] = [newRequest(), await newWallet()];
-        const wallet = await transact(em, (tx) => find(tx, id).then((found) => lockIn(tx, id, () => found)));
-        await refused(transact(em, (tx) => lockIn(tx, id, () => wallet.balance++)), 'HF_ETRANSACTION', /Wallet/);
-        await em.flush();
-        assert.equal((await row(id)).balance, 100);
-      });
-
       test(`${way}: a failed onceIn loses no later change`, async () => {
         const [em, id] = [newRequest(), await newWallet()];
         const wallet = await transact(em, async (tx) => {
           const found = await find(tx, id);
-          await assert.rejects(onceIn(tx, id, never), /must not run/);
+          const work = () => {
+            found.balance = 0;
+            tx.create(Entry, { id: newName(), wallet: found });
+            return never();
+          };
+          await assert.rejects(onceIn(tx, id, work), /must not run/);
           return found;
         });
         wallet.balance -= 5;
         await em.flush();
-        assert.equal((await row(id)).balance, 95);
+        assert.deepEqual(await row(id).then(({ balance, entries }) => [balance, entries.length]), [95, 0]);
       });
     }
 
-    if (!isFirst) return;
-
-    test('an older entity that is persisted under the lock gets a warning', async (t) => {
-      const [id, warnings] = [await newWallet(), warningsIn(t)];
-      await newRequest().transactional(async (em) => {
-        const wallet = await find(em, id);
-        await lockIn(em, id, () => em.persist(Object.assign(wallet, { balance: 5 })));
+    function declareRule(call: Call): void {
+      test('an earlier entity gets the values of its row', async () => {
+        const { em, id, wallet, set } = await earlierWallet();
+        const { address } = wallet;
+        await set(`balance = 70, note = NULL, address_city = 'Rome', settings = '{"limits": [2]}'`);
+        await call(em, () => {
+          assert.deepEqual([wallet.note, address.city, wallet.settings], [null, 'Rome', { limits: [2] }]);
+          wallet.balance -= 5;
+        });
+        await set("note = 'later'");
+        await em.flush();
+        assert.deepEqual(await row(id).then(({ balance, note }) => [balance, note]), [65, 'later']);
       });
-      assert.match(warnings.join(), /Wallet that was loaded before a lock is written/);
-      assert.equal((await row(id)).balance, 5);
+
+      test('an unsaved change survives, unless a rival has changed that value', async () => {
+        const { em, id, wallet, set } = await earlierWallet();
+        wallet.settings.limits.push(5);
+        await set('balance = 70');
+        await call(em, () => (wallet.balance -= 5));
+        assert.deepEqual(await row(id).then(({ balance, settings }) => [balance, settings.limits]), [65, [1, 5]]);
+        wallet.balance -= 5;
+        await set('balance = 60');
+        await refused(call(em, never), 'HF_ETRANSACTION', /Wallet.*have a new balance/);
+      });
+
+      test('a deleted row is a conflict', async () => {
+        const { em, id } = await earlierWallet();
+        await newRequest().nativeDelete(Wallet, id);
+        await refused(call(em, never), 'HF_ETRANSACTION', /Wallet.*row is gone/);
+      });
+
+      test('a new version is a conflict, unless refresh names the entity or its class', async () => {
+        const [em, key] = [newRequest(), { region: 'north', id: newName() }];
+        const bill = em.create(Bill, { ...key, amount: 100 });
+        await call(em, () => bill.amount++).then(() => em.flush());
+        await call(em, () => bill.amount++);
+        for (const named of [bill, Bill]) {
+          await query(target, `UPDATE bill SET amount = 70, version = version + 1 WHERE id = '${key.id}'`);
+          await refused(call(em, never), 'HF_ETRANSACTION', /Bill.*new version/);
+          await call(em, () => (bill.amount -= 5), [named]);
+          assert.equal((await newRequest().findOneOrFail(Bill, key)).amount, 65);
+        }
+        await refused(call(newRequest(), never, [bill]), 'HF_EINVALID', /refresh/);
+      });
+
+      test('a relation points to its present row', async () => {
+        const [em, from, to] = [newRequest(), await newWallet(), await newWallet()];
+        const entry = await em.findOneOrFail(Entry, await addEntry(from), { populate: ['wallet.entries'] });
+        const { entries } = entry.wallet;
+        await newRequest().nativeUpdate(Entry, entry.id, { wallet: to });
+        await call(em, () => assert.deepEqual([entry.wallet.id, entry.wallet.balance, entries.length], [to, 100, 0]));
+        assert.equal((await row(to)).entries.length, 1);
+      });
+
+      test('a collection that lacks a row must be loaded again, unless refresh names its owner', async () => {
+        const { em, id, wallet } = await earlierWallet();
+        await wallet.entries.load();
+        wallet.entries.add(em.create(Entry, { id: newName(), wallet }));
+        assert.equal(await call(em, () => wallet.entries.count()), 1);
+        await addEntry(id);
+        assert.equal(await call(em, () => wallet.entries.count(), [wallet]), 2);
+        await addEntry(id);
+        await assert.rejects(call(em, () => wallet.entries.count()), /not initialized/);
+        const found = await call(em, (tx) => tx.findOneOrFail(Wallet, id, { populate: ['entries'] }));
+        assert.equal(found.entries.count(), 3);
+      });
+
+      test('a collection never gains what its filter has left out', async () => {
+        const id = await newWallet();
+        await Promise.all([addEntry(id), addEntry(id, true)]);
+        for (const strategy of ['select-in', 'joined'] as const) {
+          const [em, populateWhere] = [newRequest(), { entries: { paid: false } }];
+          const wallet = await em.findOneOrFail(Wallet, id, { populate: ['entries'], populateWhere, strategy });
+          const counted = call(em, () => wallet.entries.count());
+          if (strategy === 'joined') await assert.rejects(counted, /not initialized/);
+          else assert.equal(await counted, 1);
+        }
+      });
+
+      test('a crowd of requests with earlier entities loses no update', async () => {
+        const id = await newWallet();
+        const requests = Array.from({ length: 8 }, newRequest);
+        const wallets = await Promise.all(requests.map((em) => find(em, id)));
+        const debit = (em: Em, i: number) => store.withLock(id, () => call(em, () => (wallets[i] as Wallet).balance--));
+        await Promise.all(requests.map(debit));
+        assert.equal((await row(id)).balance, 92);
+      });
+    }
+
+    for (const [name, call] of Object.entries(CALLS)) describe(`the rule in ${name}`, () => declareRule(call));
+
+    /** The first try flushes its changes, and then fails as after a deadlock. */
+    function retried(em: Em, work: (tx: Em) => unknown, retries = 1): Promise<void> {
+      let tries = 0;
+      const failingOnce = async (tx: Em) => {
+        await work(tx);
+        await tx.flush();
+        if (tries++ === 0) throw new HoldfastError('HF_RETRY', 'a conflict');
+      };
+      return store.transaction(newName(), (fn) => em.transactional(fn), failingOnce, { retries });
+    }
+
+    test('a retry makes each change once, and keeps an unsaved one', async () => {
+      const { em, id, wallet } = await earlierWallet();
+      wallet.address.city = 'Rome';
+      await retried(em, (tx) => {
+        wallet.balance -= 5;
+        wallet.address.zip += '2';
+        wallet.settings.limits.push(5);
+        tx.create(Entry, { id: newName(), wallet });
+      });
+      const { balance, address, settings, entries } = await row(id);
+      assert.deepEqual([balance, address.city, address.zip, settings.limits], [95, 'Rome', '12', [1, 5]]);
+      assert.equal(entries.length, 1);
     });
 
-    test('a batch is told when its detached entities are forgotten', async (t) => {
-      const [em, warnings] = [newRequest(), warningsIn(t)];
-      await em.insertMany('Wallet', Array.from({ length: 101 }, () => ({ id: newName(), balance: 1 })));
-      await em.find(Wallet, { balance: 1 });
-      await TRANSACTIONS['begin and commit'](em, () => lockIn(em, newName()));
-      assert.deepEqual(warnings, []);
-      await TRANSACTIONS['begin and commit'](em, () => lockIn(em, newName()));
-      assert.match(warnings.join(), /more than 100 entities/);
+    test('a retry does not drop an unsaved element in silence', async () => {
+      const { em, wallet } = await earlierWallet();
+      wallet.entries.add(em.create(Entry, { id: newName(), wallet }));
+      await refused(retried(em, () => {}), 'HF_ETRANSACTION', /Wallet had an unsaved change/);
+    });
+
+    test('no later flush writes the changes of failed work', async () => {
+      const { em, id, wallet } = await earlierWallet();
+      await assert.rejects(CALLS.transaction(em, () => wallet.balance-- && never()), /must not run/);
+      await em.flush();
+      assert.equal((await row(id)).balance, 100);
+    });
+
+    if (!isFirst) return;
+
+    test('a lock sends one statement for each class and each loaded collection', async (t) => {
+      const em = newRequest();
+      const ids = await Promise.all(Array.from({ length: 30 }, newWallet));
+      await Promise.all(ids.map((id) => addEntry(id)));
+      await em.find(Wallet, ids, { populate: ['entries'] });
+      const reads = t.mock.method(em.getDriver(), 'find');
+      await CALLS.lockIn(em, () => {});
+      assert.equal(reads.mock.callCount(), 3);
     });
 
     test('a lock refuses a cache of all results, and a key alone does not', async (t) => {

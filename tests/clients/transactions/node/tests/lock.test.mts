@@ -331,7 +331,7 @@ withLibrariesAt(banks, (library, target) => {
 }, 'knex');
 
 withLibrariesAt(banks, (library, target) => {
-  test('lockIn forgets the entities that were loaded before it, except at a re-entry', async (t) => {
+  test('lockIn renews the entities that were loaded before it, and a re-entry keeps them', async (t) => {
     const { id, expect } = accountIn(library, target);
     const rival = await driverOf(target);
     t.after(() => rival.close());

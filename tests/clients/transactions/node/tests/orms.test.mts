@@ -43,20 +43,11 @@ withLibraries((library, target) => {
     });
   }
 
-  test('a change to an entity from before the call is refused', async () => {
-    const [{ id, balance }, request] = [await newAccount(target), newRequest()];
-    const account = await request.findOneOrFail(Account, id);
-    const call = store.transaction(id, (fn) => request.transactional(fn), () => account.balance++);
-    await refused(call, 'HF_ETRANSACTION', /Account that was loaded before/);
-    assert.equal(await balance(), 0);
-  });
-
   test('the pending writes of a failed onceIn are not committed', async () => {
     const { id, balance } = await newAccount(target);
-    const call = newRequest().transactional(async (em) => {
+    await newRequest().transactional(async (em) => {
       await assert.rejects(onceIn(em, id, () => deposit(em, id).then(never)));
     });
-    await refused(call, 'HF_ETRANSACTION');
     assert.equal(await balance(), 0);
   });
 }, 'mikroorm');

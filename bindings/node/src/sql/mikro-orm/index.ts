@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MIT
 /** MikroORM, which keeps an identity map on top of Knex, or since version 7 on top of Kysely. */
-import { librarySession } from './libraries';
-import { detachAll } from './mikro-orm-detached';
-import { followForks, subscribe } from './mikro-orm-events';
-import type { EntityManager } from './mikro-orm-types';
-import { hasMethod, type Session } from './session';
+import { librarySession } from '../libraries';
+import { hasMethod, type Session } from '../session';
+import { checkpoint } from './checkpoint';
+import { renew } from './renew';
+import type { EntityManager } from './types';
 
 export function isEntityManager(object: object): object is EntityManager {
   return hasMethod(object, 'getTransactionContext') && hasMethod(object, 'getUnitOfWork');
@@ -12,7 +12,6 @@ export function isEntityManager(object: object): object is EntityManager {
 
 export function mikroOrmSession(em: object): Session | undefined {
   if (!isEntityManager(em)) return undefined;
-  followForks(em);
   const connection = em.getConnection('write');
   const transaction = em.getTransactionContext();
   const builder = transaction ?? connection.getKnex?.() ?? connection.getClient?.();
@@ -23,12 +22,8 @@ export function mikroOrmSession(em: object): Session | undefined {
     role: 'savepointName' in transaction ? 'savepoint' : session.role,
     resultCache: em.config.get('resultCache').global ? "MikroORM's resultCache.global" : undefined,
     transactAnew: (body) => connection.transactional(body),
-    clear: () => clear(em, transaction),
+    renew: (refresh) => renew(em, refresh),
+    checkpoint: () => checkpoint(em),
     flush: () => em.flush(),
   };
-}
-
-function clear(em: EntityManager, transaction: object): void {
-  subscribe(em);
-  detachAll(em, transaction);
 }

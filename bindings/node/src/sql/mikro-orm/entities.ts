@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: MIT
+/** Reads and sets the parts of MikroORM's entities. */
+import { hasMethod } from '../session';
+import type { Collection, Data, EntityManager, Meta, Property, Wrapper } from './types';
+
+/** What MikroORM's wrap() returns. This package cannot import that function. */
+function wrap(entity: Data): Wrapper {
+  return entity.__helper as Wrapper;
+}
+
+export function schemaOf(entity: Data): string | undefined {
+  return wrap(entity).getSchema();
+}
+
+export function metaOf(em: EntityManager, entity: Data): Meta {
+  return em.getMetadata().get(entity.constructor.name);
+}
+
+/** A reference has only its key. */
+export function isInitialized(entity: Data): boolean {
+  return wrap(entity).isInitialized();
+}
+
+/** A new entity has no row yet. */
+export function isLoaded(em: EntityManager, entity: Data): boolean {
+  return isInitialized(entity) && em.getUnitOfWork().getOriginalEntityData(entity) !== undefined;
+}
+
+export async function load(em: EntityManager, entity: Data): Promise<void> {
+  if (isLoaded(em, entity)) return;
+  await em.findOne(entity.constructor.name, entity, { schema: schemaOf(entity), flushMode: 'commit', cache: false });
+}
+
+/** The entity that this entity manager has for the same row. */
+export function twinIn(em: EntityManager, entity: Data): Data | undefined {
+  return em.getUnitOfWork().tryGetById(entity.constructor.name, entity, schemaOf(entity)) ?? undefined;
+}
+
+export function isToOne({ kind }: Property): boolean {
+  return kind === 'm:1' || kind === '1:1';
+}
+
+export function isToMany({ kind }: Property): boolean {
+  return kind === '1:m' || kind === 'm:n';
+}
+
+/** The entity behind a relation. It is undefined if the relation is empty, or is mapped to its key. */
+export function targetOf(relation: unknown): Data | undefined {
+  const target = hasMethod(relation, 'unwrap') ? (relation as { unwrap(): Data }).unwrap() : (relation as Data);
+  return target?.__helper ? target : undefined;
+}
+
+export function loadedCollection(entity: Data, name: string): Collection | undefined {
+  const collection = entity[name] as Collection | undefined;
+  return collection?.isInitialized() ? collection : undefined;
+}
+
+/** Gives the entity these parts of its row, as a query does. */
+export function hydrate(em: EntityManager, entity: Data, parts: Data): void {
+  const [isNew, convertsTypes] = [false, true];
+  const how = [em.getEntityFactory(), 'full', isNew, convertsTypes, schemaOf(entity)];
+  em.config.getHydrator(em.getMetadata()).hydrate(entity, metaOf(em, entity), parts, ...how);
+}
+
+/** A read of the collection then throws, until the program loads it again. */
+export function unload(em: EntityManager, entity: Data, name: string): void {
+  entity[name] = undefined;
+  hydrate(em, entity, {});
+}

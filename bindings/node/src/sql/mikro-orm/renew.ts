@@ -1,0 +1,160 @@
+// SPDX-License-Identifier: MIT
+/** Gives the entities from before a lock the values of their rows. It reads those into copies, in a fork. */
+import { HoldfastError } from '../../error';
+import { refuseLostChanges } from './checkpoint';
+import * as entities from './entities';
+import type { Data, EntityManager, Meta } from './types';
+
+/** The earlier entities of one class in one schema, for which one statement suffices. */
+interface Group {
+  meta: Meta;
+  schema?: string;
+  members: Data[];
+}
+
+interface Renewal {
+  entity: Data;
+  row: Data;
+  /** The row in the form of a snapshot. */
+  present: Data;
+  /** The properties that the row has changed. An embedded value counts as one. */
+  changed: Set<string>;
+}
+
+type IsNamed = (entity: Data) => boolean;
+
+const UNCACHED = { cache: false, connectionType: 'write' };
+
+export async function renew(em: EntityManager, refresh: readonly object[]): Promise<void> {
+  const earlier = [...em.getUnitOfWork().getIdentityMap()].filter((entity) => entities.isLoaded(em, entity));
+  const isNamed = namedBy(em, refresh);
+  refuseLostChanges(earlier);
+  const [fork, groups] = [em.fork({ keepTransactionContext: true }), groupsOf(em, earlier)];
+  const renewals: Renewal[] = [];
+  for (const group of groups) {
+    const rows = await readRows(em, fork, group);
+    for (const entity of group.members) renewals.push(compare(em, fork, rows, entity, isNamed));
+  }
+  for (const renewal of renewals) await apply(em, renewal);
+  await em.flush(); // the unsaved changes of collections must be in the rows with which they are compared
+  const changed = new Set(renewals.filter(({ changed }) => changed.size > 0).map(({ entity }) => entity));
+  for (const group of groups) {
+    for (const { name } of group.meta.props.filter(entities.isToMany)) {
+      await renewCollections(em, fork, { ...group, name }, changed, isNamed);
+    }
+  }
+}
+
+function namedBy(em: EntityManager, refresh: readonly object[]): IsNamed {
+  const managed = new Set<object>(refresh.length > 0 ? em.getUnitOfWork().getIdentityMap() : []);
+  const classOf = (named: { meta?: Meta }) => (named.meta ? em.getMetadata().get(named.meta.className).class : named);
+  const classes = refresh.filter((named) => !managed.has(named)).map(classOf);
+  if (classes.every((each) => typeof each === 'function')) {
+    const named = new Set(refresh);
+    return (entity) => named.has(entity) || classes.some((each) => entity instanceof each);
+  }
+  throw new HoldfastError('HF_EINVALID', "refresh takes classes of entities, and this entity manager's entities");
+}
+
+function groupsOf(em: EntityManager, earlier: Data[]): Group[] {
+  const groups = new Map<string, Group>();
+  for (const entity of earlier) {
+    const [meta, schema] = [entities.metaOf(em, entity), entities.schemaOf(entity)];
+    const key = `${meta.className} ${schema}`;
+    const group = groups.get(key) ?? { meta, schema, members: [] };
+    groups.set(key, group);
+    group.members.push(entity);
+  }
+  return [...groups.values()];
+}
+
+/** Returns the rows by their copies. The driver applies no filter, so a soft delete is a change like any other. */
+async function readRows(em: EntityManager, fork: EntityManager, group: Group): Promise<Map<Data, Data>> {
+  const { meta, schema, members } = group;
+  const values = members.map((entity) => em.getComparator().prepareEntity(entity));
+  const [first, ...others] = meta.primaryKeys as [string, ...string[]];
+  const keyOf = (value: Data) => Object.fromEntries(meta.primaryKeys.map((name) => [name, value[name]]));
+  const where = others.length > 0 ? { $or: values.map(keyOf) } : { [first]: { $in: values.map((v) => v[first]) } };
+  const lazy = meta.props.filter(({ name, lazy }) => lazy && members.some((entity) => entity[name] !== undefined));
+  const options = { ctx: em.getTransactionContext(), em, schema, populate: lazy.map(({ name }) => ({ field: name })) };
+  const rows = await em.getDriver().find(meta.className, where, options);
+  const how = { merge: true, convertCustomTypes: true, schema };
+  return new Map(rows.map((row) => [fork.getEntityFactory().create(meta.className, row, how), row]));
+}
+
+function compare(em: EntityManager, fork: EntityManager, rows: Map<Data, Data>, entity: Data, isNamed: IsNamed) {
+  const [meta, comparator, copy] = [entities.metaOf(em, entity), em.getComparator(), entities.twinIn(fork, entity)];
+  const row = copy && rows.get(copy);
+  if (!row) throw conflict(meta, 'its row is gone; call em.clear() before the lock if the work does not need it');
+  const snapshot = em.getUnitOfWork().getOriginalEntityData(entity) as Data;
+  const present = comparator.prepareEntity(copy);
+  const differing = (values: Data) => Object.keys(comparator.diffEntities(meta.className, snapshot, values));
+  const keys = differing(present).filter((key) => key in row && (key in snapshot || present[key] !== null));
+  const changed = new Set(keys.map((key) => rootOf(meta, key)));
+  if (hasNewVersion(meta, entity, copy)) {
+    if (!isNamed(entity)) throw conflict(meta, 'its row has a new version; to accept that, name it in refresh');
+    changed.add(meta.versionProperty as string);
+  }
+  const unsaved = changed.size > 0 ? differing(comparator.prepareEntity(entity)) : [];
+  const lost = unsaved.map((key) => rootOf(meta, key)).find((name) => changed.has(name));
+  if (lost) throw conflict(meta, `both it and its row have a new ${lost}; make that change under the lock`);
+  return { entity, row, present, changed };
+}
+
+/** A version is a number or a date. */
+function hasNewVersion({ versionProperty: name }: Meta, entity: Data, copy: Data): boolean {
+  return name !== undefined && entity[name] !== undefined && Number(entity[name]) !== Number(copy[name]);
+}
+
+function rootOf(meta: Meta, key: string): string {
+  const parent = meta.properties[key]?.embedded?.[0];
+  return parent ? rootOf(meta, parent) : key;
+}
+
+function conflict({ className }: Meta, finding: string): HoldfastError {
+  return new HoldfastError('HF_ETRANSACTION', `an entity ${className} was loaded before the lock, and ${finding}`);
+}
+
+/** A relation that was loaded stays loaded, if it points to another row now. */
+async function apply(em: EntityManager, { entity, row, present, changed }: Renewal): Promise<void> {
+  const meta = entities.metaOf(em, entity);
+  const isDue = (key: string) => changed.has(rootOf(meta, key)) || meta.properties[key]?.formula;
+  const dueOf = (data: Data) => Object.fromEntries(Object.entries(data).filter(([key]) => isDue(key)));
+  const relations = meta.props.filter((property) => entities.isToOne(property) && changed.has(property.name));
+  const loaded = relations.filter(({ name }) => {
+    const target = entities.targetOf(entity[name]);
+    return !target || entities.isLoaded(em, target);
+  });
+  entities.hydrate(em, entity, dueOf(row));
+  Object.assign(em.getUnitOfWork().getOriginalEntityData(entity) as Data, dueOf(present));
+  const targets = loaded.map(({ name }) => entities.targetOf(entity[name]));
+  for (const target of targets) if (target) await entities.load(em, target);
+}
+
+/**
+ * MikroORM forgets the filter of a collection. So a row that the collection lacks may be new, or may not have passed
+ * that filter, and only the program can load the collection again.
+ */
+async function renewCollections(
+  em: EntityManager,
+  fork: EntityManager,
+  { members, schema, name }: Group & { name: string },
+  changed: Set<Data>,
+  isNamed: IsNamed,
+): Promise<void> {
+  const owners = members.filter((entity) => entities.loadedCollection(entity, name));
+  const copies = owners.map((owner) => entities.twinIn(fork, owner) as Data);
+  if (owners.length === 0) return;
+  await fork.populate(copies, [name], { ...UNCACHED, schema, refresh: true, lookup: false });
+  const reloaded = owners.filter((owner, index) => {
+    const collection = entities.loadedCollection(owner, name);
+    const items = new Set(collection?.getItems());
+    const present = entities.loadedCollection(copies[index] as Data, name)?.getItems() ?? [];
+    const kept = present.filter((copy) => items.has(entities.twinIn(em, copy) as Data)).length;
+    if (collection?.isPartial?.() && ![...items].some((item) => changed.has(item))) return false;
+    if (!collection?.isPartial?.() && kept === present.length && kept === items.size) return false;
+    entities.unload(em, owner, name);
+    return !collection?.isPartial?.() && (kept === present.length || isNamed(owner));
+  });
+  if (reloaded.length > 0) await em.populate(reloaded, [name], { ...UNCACHED, schema });
+}

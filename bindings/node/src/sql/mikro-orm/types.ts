@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: MIT
+/** The members of MikroORM that Holdfast uses. */
+import type { Transact } from '../session';
+
+/** An entity, a row, or the snapshot with which a flush compares an entity. */
+export type Data = Record<string, unknown>;
+
+export interface EntityManager {
+  config: {
+    get(key: 'resultCache'): { global?: unknown };
+    getHydrator(metadata: unknown): { hydrate(entity: Data, meta: Meta, data: Data, ...more: unknown[]): void };
+  };
+  getTransactionContext(): object | undefined;
+  getConnection(type: 'write'): { transactional: Transact; getKnex?(): object; getClient?(): object };
+  getComparator(): { prepareEntity(entity: Data): Data; diffEntities(name: string, from: Data, to: Data): Data };
+  getDriver(): { find(name: string, where: object, options: object): Promise<Data[]> };
+  getEntityFactory(): { create(name: string, row: Data, options: object): Data };
+  getMetadata(): { get(name: string): Meta };
+  getUnitOfWork(): UnitOfWork;
+  fork(options: { keepTransactionContext: true }): EntityManager;
+  findOne(name: string, where: Data, options: object): Promise<unknown>;
+  populate(entities: Data[], names: string[], options: object): Promise<unknown>;
+  flush(): Promise<void>;
+}
+
+export interface UnitOfWork {
+  getIdentityMap(): Iterable<Data>;
+  getOriginalEntityData(entity: Data): Data | undefined;
+  tryGetById(name: string, entity: Data, schema?: string): Data | null | undefined;
+  merge(entity: Data, visited: Set<Data>): void;
+  clear(): void;
+}
+
+export interface Wrapper {
+  isInitialized(): boolean;
+  getSchema(): string | undefined;
+}
+
+export interface Meta {
+  class: object;
+  className: string;
+  primaryKeys: string[];
+  versionProperty?: string;
+  props: Property[];
+  properties: Record<string, Property | undefined>;
+}
+
+export interface Property {
+  name: string;
+  kind: 'scalar' | 'embedded' | '1:1' | 'm:1' | '1:m' | 'm:n';
+  /** For a column of an embedded value, it begins with the name of that value. */
+  embedded?: string[];
+  lazy?: boolean;
+  formula?: unknown;
+  getter?: boolean;
+  setter?: boolean;
+}
+
+export interface Collection {
+  isInitialized(): boolean;
+  isDirty(): boolean;
+  isPartial?(): boolean;
+  getItems(): Data[];
+}
