@@ -31,6 +31,7 @@ package holdfast;
  *     the API                       SpringTransactions, SpringTransaction, SpringGuards
  *     for the starter               SpringLocks, SpringLockIn, SpringSavepoints
  *     locks inside a transaction    JoinedLocks, OuterLocks, InnerWaits, EarlyClose, OldSnapshot, SpringUnguarded
+ *     holders without a guard       SpringRivals
  *     locks after its end           LateWrites
  *     the commit                    SpringCommit, SpringProof, SpringRows, SpringHooks
  *     the thread's transaction      SpringThread, SpringConnections, Routers, RouteWatch
