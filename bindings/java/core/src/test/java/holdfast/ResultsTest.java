@@ -81,7 +81,7 @@ class ResultsTest {
     void onceReadsTheTextOfJson(JsonNode vector) throws Exception {
         boolean isText = vector.has("bytes") && vector.get("bytes").isString();
         try (Store store = Store.open("memory:")) {
-            Grant grant = store.acquire("once", List.of("a"), Option.collect());
+            Grant grant = store.acquire("once", List.of("a"), Option.collect(KEEP));
             grant.end(HexFormat.of().formatHex(bytesOf(vector, "stored"))).requireOk("");
             if (isText) {
                 String expected = vector.get("text").isObject()
