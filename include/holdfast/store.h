@@ -149,7 +149,8 @@ typedef struct hf_once_terms {
     unsigned char digest[HF_DIGEST_SIZE]; /* of the request; all zero if there is none */
 } hf_once_terms;
 
-/* A claim represents one acquire in the store, waiting or granted. The core owns it; a store writes only `mark`. */
+/* A claim represents one acquire in the store, waiting or granted. The core owns it. A store writes only `mark`
+ * and `blocker`. */
 typedef struct hf_claim {
     hf_id       id;
     const char *name; /* name_len bytes, then a NUL that does not count */
@@ -167,6 +168,12 @@ typedef struct hf_claim {
     int64_t              fence;    /* of the grant; 0 before it */
     bool                 detached; /* the claim comes from a token */
     hf_id                origin;   /* if detached: the client that acquired it */
+
+    /* For the store's use in attempts: what it has last seen of a holder that blocks this claim. Initially 0. */
+    struct {
+        int64_t  seen_us, left_ms;
+        uint64_t id;
+    } blocker;
 } hf_claim;
 
 enum hf_verb {

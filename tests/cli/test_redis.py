@@ -454,7 +454,7 @@ def test_doctor_accepts_a_healthy_server(healthy):
     doctor, found = findings(healthy)
     assert doctor.code == 0, doctor.out
     assert {topic for topic in found if severity(found, topic) == "danger"} == set()
-    for topic in ("round trip", "clock", "server", "eviction", "memory", "persistence", "replication", "clients",
+    for topic in ("round trip", "clock", "server", "memory", "persistence", "replication", "clients",
                   "trial write", "rights", "news"):
         assert severity(found, topic) == "fine", topic
     assert "7." in found["server"]["text"] or "Valkey" in found["server"]["text"] or "8." in found["server"]["text"]
@@ -464,8 +464,9 @@ def test_doctor_accepts_a_healthy_server(healthy):
 
 def test_doctor_warns_of_eviction(healthy):
     healthy.server.command("CONFIG", "SET", "maxmemory-policy", "volatile-ttl")
-    assert severity(findings(healthy)[1], "eviction") == "note"
+    assert "eviction" not in findings(healthy)[1]
     healthy.server.command("CONFIG", "SET", "maxmemory", "100mb")
+    healthy.use(healthy.server.url("?accept-unsafe=yes"))
     doctor, found = findings(healthy)
     assert doctor.code == 78 and severity(found, "eviction") == "danger" and "volatile-ttl" in found["eviction"]["text"]
     healthy.server.command("CONFIG", "SET", "maxmemory-policy", "noeviction")
@@ -492,7 +493,7 @@ def test_doctor_warns_of_missing_persistence(healthy):
 
 def test_doctor_without_the_right_to_read_settings(healthy):
     healthy.server.command("ACL", "SETUSER", "worker", "on", ">secret", "~*", "&*", "+@all", "-config")
-    healthy.use(healthy.server.url(user="worker:secret@"))
+    healthy.use(healthy.server.url("?accept-unsafe=yes", user="worker:secret@"))
     healthy.server.command("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
     healthy.server.command("CONFIG", "SET", "maxmemory", "100mb")
     doctor, found = findings(healthy)
@@ -537,10 +538,19 @@ def test_doctor_says_that_waiters_poll(healthy):
 
 
 def test_doctor_warns_of_replicas(healthy, start):
+    command = healthy.server.command
+    command("CONFIG", "SET", "repl-diskless-sync-delay", "1000")
     replica = start("--replicaof", "127.0.0.1", str(healthy.server.port))
-    until(lambda: b"connected_slaves:1" in healthy.server.command("INFO", "replication"), "the replica follows")
-    doctor, found = findings(healthy)
-    assert severity(found, "replication") == "note" and "1 replica," in found["replication"]["text"]
+    until(lambda: b"connected_slaves:1" in command("INFO", "replication"), "the replica follows")
+    found = findings(healthy)[1]
+    assert severity(found, "replication") == "note" and "0 of 1 replicas" in found["replication"]["text"]
+    command("CONFIG", "SET", "repl-diskless-sync-delay", "0")
+    until(lambda: b"state=online" in command("INFO", "replication"), "the replica is in sync")
+    assert severity(findings(healthy)[1], "replication") == "fine"
+    command("ACL", "SETUSER", "default", "-wait")
+    assert "+wait" in findings(healthy)[1]["replication"]["text"]
+    healthy.use(healthy.server.url("?replicas=0"))
+    assert "remove replicas=" in findings(healthy)[1]["replication"]["text"]
     doctor, found = findings(replica)
     assert doctor.code == 69 or (doctor.code == 78 and severity(found, "replication") == "danger")
     assert b"replica" in doctor.out + doctor.err

@@ -181,13 +181,13 @@ STORES = {
     "redis": (lambda site: site.redis(*DURABLE_REDIS), ""),
     "redis that syncs each second": (lambda site: site.redis("--appendonly", "yes"), "appendfsync"),
     "redis that evicts": (lambda site: site.redis(*DURABLE_REDIS, "--maxmemory", "1gb", "--maxmemory-policy",
-                                                  "allkeys-lru"), "eviction"),
+                                                  "allkeys-lru") + "?accept-unsafe=yes", "eviction"),
     "redis that renews when cut off": (lambda site: site.redis_pair("?replicas=1", least=0), "min-replicas"),
-    "sentinel": (lambda site: site.sentinels("?replicas=2"), ""),
+    "sentinel": (lambda site: site.sentinels(""), ""),
     "sentinel, one replica confirms": (lambda site: site.sentinels("?replicas=1"), "replication"),
     "sentinel, one replica is cut off": (lambda site: site.sentinels("?replicas=1", detached=1), "replication"),
-    "cluster": (lambda site: site.cluster("?replicas=1"), ""),
-    "cluster, no replica confirms": (lambda site: site.cluster(""), "replication"),
+    "cluster": (lambda site: site.cluster(""), ""),
+    "cluster, no replica confirms": (lambda site: site.cluster("?replicas=0"), "replication"),
     "redlock": (lambda site: site.start("redlock") + "?durable=yes", ""),
     "redlock that forgets": (lambda site: site.start("redlock", durable=False) + "?durable=yes", "persistence"),
     "postgresql": (lambda site: site.start("postgresql"), ""),
@@ -354,7 +354,7 @@ def test_postgresql_keeps_a_mark_in_a_crash_just_if_it_is_ready(site, level, dan
 
 
 REPLICATED = {
-    "redis": lambda site, safe: site.redis_pair("?replicas=1" * safe, least=int(safe)),
+    "redis": lambda site, safe: site.redis_pair("" if safe else "?replicas=0", least=int(safe)),
     "postgresql": Site.postgresql_pair,
     "mysql": Site.mysql_pair,
 }

@@ -43,8 +43,9 @@ static void redis_begin(hf_store *base, hf_request *request)
         hf__redis_release(store, request);
         break;
     case HF_VERB_RENEW:
-        if (hf__confirm_applies(store, request))
-            hf__redis_renew_confirmed(store, request);
+        request->claim = hf__confirm_applies(store, request) ? request->renewals[0].claim : NULL;
+        if (request->claim != NULL)
+            hf__redis_detach(store, request);
         else
             hf__redis_renew(store, request, NULL);
         break;
@@ -70,7 +71,7 @@ static void redis_drive(hf_store *base, hf_request *request)
 {
     if (is_admin(request->verb))
         run_admin(base, request);
-    else if (request->verb == HF_VERB_RENEW && !hf__confirm_applies((hf__redis *)base, request))
+    else if (request->verb == HF_VERB_RENEW && request->claim == NULL)
         hf__redis_renew_drive(request);
     else
         hf__operation_drive(request);

@@ -25,6 +25,7 @@ int hf__redlock_server_open(hf_store **opened, const hf_url *url, const hf_store
     store->redis.config.is_redlock_server = true;
     if (status == HF_OK && store->redis.config.replicas > 0)
         status = hf__fail(err, HF_EINVALID, "replicas= cannot be used with redlock, whose servers are independent");
+    store->redis.config.replicas = 0;
     if (status == HF_OK)
         status = hf__redis_start(store, 0, err);
     if (status != HF_OK) {

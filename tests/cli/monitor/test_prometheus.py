@@ -26,6 +26,7 @@ def write_textfiles(redis):
     redis.hold("order:1")
     queue_up(redis, "order:1")
     redis.server.command("CONFIG", "SET", "maxmemory", "1gb", "maxmemory-policy", "allkeys-lru")
+    redis.use(redis.server.url("?accept-unsafe=yes"))
     assert redis.code("metrics", "--marks", "--output", "metrics/up.prom") == 0
     assert redis.code("metrics", "--store", f"redis://{CLOSED_ADDRESS}", "--output", "metrics/down.prom") == 69
 

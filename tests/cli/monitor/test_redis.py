@@ -11,6 +11,7 @@ from monitoring import add_foreign_locks, scrape
 def test_findings_are_those_of_doctor(redis):
     redis.server.command("CONFIG", "SET", "maxmemory", "1gb")
     redis.server.command("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
+    redis.use(redis.server.url("?accept-unsafe=yes"))
     samples, findings = scrape(redis), json.loads(redis.run("doctor", "--json").out)["findings"]
     topics = samples.by("topic", "store_finding_severity")
     assert set(topics) == {finding["topic"] for finding in findings} - {"origin"} and topics["eviction"] == 2

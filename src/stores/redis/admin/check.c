@@ -68,7 +68,8 @@ static void report_no_info(hf__check *check, const redisReply *reply)
 {
     if (reply->type == REDIS_REPLY_ERROR && strncmp(reply->str, "NOPERM", 6) == 0)
         hf__report(check->findings, HF_NOTABLE, "INFO",
-                   "this user may not run INFO, so eviction, persistence and replication are not checked; add +info");
+                   "this user may not run INFO, so eviction and persistence are not checked, and grants wait for no "
+                   "replica unless the URL has replicas=; add +info");
     else
         hf__admin_report_refusal(check->admin, check->findings, HF_NOTABLE, "INFO", reply);
 }
@@ -85,27 +86,16 @@ static void report_sync_in_rewrite(hf__check *check, const char *info)
                    "set no-appendfsync-on-rewrite no");
 }
 
-/* Redis Enterprise has this section only in an Active-Active database. */
-static bool has_crdt_section(hf__check *check)
-{
-    int         status;
-    redisReply *reply = hf__admin_command(check->admin, HF__WORDS("INFO", "crdt"), &status);
-    bool        found = reply != NULL && reply->type == REDIS_REPLY_STRING && strstr(reply->str, "\ncrdt_") != NULL;
-
-    freeReplyObject(reply);
-    return found;
-}
-
-/* `active-replica` is a role of KeyDB. */
 static void report_writers(hf__check *check, const char *info)
 {
-    char text[32];
+    hf__server_info server;
 
-    if (strcmp(hf__info_text(info, "role", text, sizeof text), "active-replica") == 0 || has_crdt_section(check))
+    hf__multiplexer_server_info(check->admin->node->mux, &server);
+    if (server.several_masters)
         hf__report(check->findings, HF_DANGER, "writers",
                    "several servers take writes and merge them later, so each may grant the same lock; use a database "
                    "with one master");
-    else if (hf__info_text(info, "upstash_version", text, sizeof text)[0] != '\0')
+    else if (!hf__info_is(info, "upstash_version", ""))
         hf__report(check->findings, HF_NOTABLE, "writers",
                    "during a network partition, several servers of Upstash may take writes, and so grant the same "
                    "lock; see docs/stores/managed.md");
@@ -125,13 +115,11 @@ static int report_info(hf__check *check)
         return HF_OK;
     }
     config_get(check, "appendfsync", check->fsync, sizeof check->fsync);
-    config_get(check, "min-replicas-to-write", check->min_replicas, sizeof check->min_replicas);
     if (config_get(check, "save", save, sizeof save))
         check->saves = save[0] == '\0' ? HF__SAVES_NEVER : HF__SAVES_SOMETIMES;
     hf__check_info(check, reply->str);
     report_sync_in_rewrite(check, reply->str);
     report_writers(check, reply->str);
-    hf__check_fences(check, reply->str);
     freeReplyObject(reply);
     return HF_OK;
 }

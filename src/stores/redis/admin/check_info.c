@@ -6,37 +6,9 @@
 #include <string.h>
 
 #include "stores/redis/admin/check_parts.h"
+#include "stores/redis/protocol/reply.h"
 
 #define ALMOST_PERCENT 90
-
-const char *hf__info_text(const char *info, const char *field, char *text, size_t size)
-{
-    size_t len = strlen(field);
-
-    text[0] = '\0';
-    for (const char *line = info; line != NULL; line = strchr(line, '\n')) {
-        line += *line == '\n';
-        if (strncmp(line, field, len) == 0 && line[len] == ':') {
-            snprintf(text, size, "%.*s", (int)strcspn(line + len + 1, "\r\n"), line + len + 1);
-            break;
-        }
-    }
-    return text;
-}
-
-int64_t hf__info_number(const char *info, const char *field)
-{
-    char text[32];
-
-    return strtoll(hf__info_text(info, field, text, sizeof text), NULL, 10);
-}
-
-static bool info_is(const char *info, const char *field, const char *value)
-{
-    char text[64];
-
-    return strcmp(hf__info_text(info, field, text, sizeof text), value) == 0;
-}
 
 static void report_version(hf__check *check, const char *info)
 {
@@ -60,44 +32,35 @@ static void report_version(hf__check *check, const char *info)
     if (strcmp(mode, "cluster") == 0 && !check->admin->config->cluster)
         hf__report(check->findings, HF_NOTABLE, "cluster",
                    "this is one node of a cluster: it refuses the names whose slots are on other nodes");
-    if (info_is(info, "loading", "1"))
+    if (hf__info_is(info, "loading", "1"))
         hf__report(check->findings, HF_DANGER, "loading",
                    "the server is still loading its data: until that is done no lock can be acquired or released; wait "
                    "for it");
 }
 
-/* Lock keys have a TTL, so the volatile-* policies evict them first. */
+/* Opening refuses a server that may evict. But the URL may accept it, and its settings may change later. */
 static void report_eviction(hf__check *check, const char *info)
 {
-    char    policy[32], size[32], used[32];
-    int64_t max = hf__info_number(info, "maxmemory"), now = hf__info_number(info, "used_memory");
+    char    policy[32];
     int64_t evicted = hf__info_number(info, "evicted_keys");
-    bool    never_evicts;
 
-    hf__info_text(info, "maxmemory_policy", policy, sizeof policy);
-    hf__info_text(info, "maxmemory_human", size, sizeof size);
-    hf__info_text(info, "used_memory_human", used, sizeof used);
-    never_evicts = strcmp(policy, "noeviction") == 0;
-    if (policy[0] == '\0')
+    if (hf__info_text(info, "maxmemory_policy", policy, sizeof policy)[0] == '\0')
         hf__report(check->findings, HF_NOTABLE, "eviction",
                    "the server does not report its policy; with any policy except noeviction it may evict held locks");
-    else if (max > 0 && !never_evicts)
-        hf__report(
-            check->findings, HF_DANGER, "eviction",
-            "%s at %s: when memory is short, the server evicts keys, including held locks, which other clients can "
-            "then acquire; set maxmemory-policy noeviction, or give locks a server of their own",
-            policy, size);
-    else if (!never_evicts)
-        hf__report(check->findings, HF_NOTABLE, "eviction",
-                   "%s, but maxmemory is not set, so nothing is evicted; set noeviction before setting maxmemory",
-                   policy);
-    else
-        hf__report(check->findings, HF_FINE, "eviction", "noeviction: the server never evicts a lock");
-    if (evicted > 0)
-        hf__report(check->findings, never_evicts ? HF_NOTABLE : HF_DANGER, "evicted keys",
-                   "%" PRId64 " keys were evicted since the server started; locks may have been among them; with "
-                   "noeviction set, clear the count with CONFIG RESETSTAT",
-                   evicted);
+    else if (hf__info_may_evict(info))
+        hf__report(check->findings, HF_DANGER, "eviction",
+                   "%s: when memory is short, the server evicts held locks and marks (%" PRId64
+                   " keys so far); set maxmemory-policy noeviction, or give locks a server of their own",
+                   policy, evicted);
+}
+
+static void report_memory(hf__check *check, const char *info)
+{
+    char    size[32], used[32];
+    int64_t max = hf__info_number(info, "maxmemory"), now = hf__info_number(info, "used_memory");
+
+    hf__info_text(info, "maxmemory_human", size, sizeof size);
+    hf__info_text(info, "used_memory_human", used, sizeof used);
     if (max > 0 && now > max / 100 * ALMOST_PERCENT)
         hf__report(check->findings, HF_DANGER, "memory",
                    "%s of %s used: when it is full, no lock can be acquired; held locks are still renewed and "
@@ -138,7 +101,7 @@ static void report_persistence(hf__check *check, const char *info)
 {
     int64_t saved_s = hf__info_number(info, "rdb_last_save_time"), age_s = check->now_s - saved_s;
 
-    if (info_is(info, "aof_enabled", "1")) {
+    if (hf__info_is(info, "aof_enabled", "1")) {
         report_aof(check, check->fsync);
     } else if (check->saves == HF__SAVES_NEVER) {
         hf__report(check->findings, HF_DANGER, "persistence",
@@ -151,37 +114,19 @@ static void report_persistence(hf__check *check, const char *info)
             " s ago: a crash loses the locks acquired since then, so they can get a second holder; set appendonly yes",
             check->saves == HF__SAVES_UNKNOWN ? " (or none at all; CONFIG is denied)" : "", age_s);
     }
-    if (info_is(info, "aof_enabled", "1") && !info_is(info, "aof_last_write_status", "ok"))
+    if (hf__info_is(info, "aof_enabled", "1") && !hf__info_is(info, "aof_last_write_status", "ok"))
         hf__report(check->findings, HF_DANGER, "last write",
                    "the append-only file could not be written: the server refuses all writes, releases too; free or "
                    "repair its disk");
-    if (info_is(info, "rdb_last_bgsave_status", "err"))
+    if (hf__info_is(info, "rdb_last_bgsave_status", "err"))
         hf__report(check->findings, HF_NOTABLE, "last snapshot",
                    "failed: with stop-writes-on-bgsave-error the server refuses all writes, releases too");
 }
 
-/* A master that is cut off from its replicas keeps granting locks, while one of them may be promoted. */
-static void report_min_replicas(hf__check *check)
+/* Replicas confirm no renewal, so a master that is cut off must refuse writes. INFO has this field if it does. */
+static void report_min_replicas(hf__check *check, const char *info)
 {
-    if (strcmp(check->min_replicas, "0") == 0)
-        hf__report(check->findings, HF_NOTABLE, "min-replicas",
-                   "min-replicas-to-write is 0: a master that is cut off from the others goes on granting locks, "
-                   "while another server may have taken over; set it to 1 or more, with a small "
-                   "min-replicas-max-lag");
-    else if (check->min_replicas[0] != '\0')
-        hf__report(check->findings, HF_FINE, "min-replicas", "min-replicas-to-write is %s", check->min_replicas);
-}
-
-/* Replicas confirm no renewal, so a master that is cut off must still refuse writes. INFO has this field if it does. */
-static void report_confirmed(hf__check *check, const char *info, int64_t replicas)
-{
-    char good[16];
-
-    check->all_replicas_confirm = true;
-    hf__report(check->findings, HF_FINE, "replication",
-               "%" PRId64 " replica%s, and each must confirm a grant, so a failover loses none", replicas,
-               replicas == 1 ? "" : "s");
-    if (hf__info_text(info, "min_slaves_good_slaves", good, sizeof good)[0] != '\0')
+    if (!hf__info_is(info, "min_slaves_good_slaves", ""))
         hf__report(check->findings, HF_FINE, "min-replicas", "a master that is cut off refuses writes");
     else
         hf__report(check->findings, HF_NOTABLE, "min-replicas",
@@ -189,41 +134,73 @@ static void report_confirmed(hf__check *check, const char *info, int64_t replica
                    "min-replicas-to-write to 1 or more, with a small min-replicas-max-lag above 0");
 }
 
-/* Checks that enough replicas are connected for ?replicas=. */
-static void report_confirming(hf__check *check, int64_t connected)
+/* How many replicas can confirm a grant now, by the rule of the attempts' scripts. */
+static int64_t count_replicas(const hf__check *check)
 {
-    int required = check->admin->config->replicas;
+    hf__buffer text = {.bytes = NULL};
+    int        status;
 
-    if (required > connected)
+    hf__resp_script(&text, &hf__script_count_replicas, 0, 0);
+    redisReply *reply = hf__admin_call_raw(check->admin, &hf__script_count_replicas, &text, &status);
+    int64_t     count = reply != NULL ? hf__reply_number(reply, 0) : 0;
+    freeReplyObject(reply);
+    return count;
+}
+
+static bool is_wait_refused(const hf__check *check)
+{
+    int         status;
+    redisReply *reply = hf__admin_command(check->admin, HF__WORDS("WAIT", "0", "1"), &status);
+    bool        refused = reply != NULL && reply->type == REDIS_REPLY_ERROR;
+
+    freeReplyObject(reply);
+    return refused;
+}
+
+static void report_replicas(hf__check *check, int64_t connected)
+{
+    int     required = check->admin->config->replicas;
+    int64_t able = connected > 0 ? count_replicas(check) : 0;
+    int64_t awaited = required == HF__REPLICAS_REPORTED ? able : required;
+
+    if (awaited > able) {
         hf__report(check->findings, HF_DANGER, "replicas=",
-                   "%d must confirm a grant, and %" PRId64
-                   " %s connected: no lock can be acquired; start the missing replicas",
-                   required, connected, connected == 1 ? "is" : "are");
+                   "%d must confirm a grant, and %" PRId64 " can: no lock can be acquired; start the missing replicas",
+                   required, able);
+    } else if (awaited > 0 && is_wait_refused(check)) {
+        hf__report(check->findings, HF_DANGER, "replication",
+                   "the server refuses WAIT, so no replica can confirm a grant: no lock can be acquired; add +wait");
+    } else if (awaited < connected) {
+        hf__report(check->findings, HF_NOTABLE, "replication",
+                   "%" PRId64 " of %" PRId64 " replicas confirm a grant: one of the others may take over, and grant "
+                   "the lock again; %s",
+                   awaited, connected,
+                   able < connected ? "they are silent or still synchronising" : "remove replicas= from the URL");
+    } else if (connected > 0) {
+        check->confirming = awaited;
+        hf__report(check->findings, HF_FINE, "replication",
+                   "%" PRId64 " replica%s, and each must confirm a grant, so a failover loses none", connected,
+                   connected == 1 ? "" : "s");
+    } else {
+        hf__report(check->findings, HF_FINE, "replication", "none: while this server is down, no lock can be acquired");
+    }
 }
 
 static void report_replication(hf__check *check, const char *info)
 {
-    int64_t replicas = hf__info_number(info, "connected_slaves");
+    int64_t connected = hf__info_number(info, "connected_slaves");
     char    master[128];
 
-    if (info_is(info, "role", "slave")) {
+    if (hf__info_is(info, "role", "slave")) {
         hf__report(check->findings, HF_DANGER, "replication",
                    "this is a replica of %s (link %s): it grants nothing; give the URL of its master",
                    hf__info_text(info, "master_host", master, 64),
                    hf__info_text(info, "master_link_status", master + 64, 64));
-    } else if (replicas > 0 && check->admin->config->replicas >= replicas) {
-        report_confirmed(check, info, replicas);
-    } else if (replicas > 0) {
-        hf__report(check->findings, HF_NOTABLE, "replication",
-                   "%" PRId64 " replica%s, asynchronous: a lock granted right before a failover may be unknown "
-                   "to the new master, which then grants it again; put replicas=%" PRId64
-                   " into the URL of every client",
-                   replicas, replicas == 1 ? "" : "s", replicas);
-        report_min_replicas(check);
-    } else {
-        hf__report(check->findings, HF_FINE, "replication", "none: while this server is down, no lock can be acquired");
+        return;
     }
-    report_confirming(check, replicas);
+    report_replicas(check, connected);
+    if (connected > 0)
+        report_min_replicas(check, info);
 }
 
 static void report_clients(hf__check *check, const char *info)
@@ -250,6 +227,7 @@ void hf__check_info(hf__check *check, const char *info)
 {
     report_version(check, info);
     report_eviction(check, info);
+    report_memory(check, info);
     report_persistence(check, info);
     report_replication(check, info);
     report_clients(check, info);

@@ -8,29 +8,22 @@
 #define HF_REDIS_CHECK_PARTS_H
 
 #include "stores/redis/admin/admin.h"
+#include "stores/redis/protocol/info.h"
 
 enum hf__saves { HF__SAVES_UNKNOWN = 0, HF__SAVES_NEVER, HF__SAVES_SOMETIMES };
 
 typedef struct hf__check {
     const hf__admin *admin;
     hf__findings    *findings;
-    int64_t          now_s;                /* the server's clock */
-    char             fsync[16];            /* appendfsync; "" if unknown */
-    char             min_replicas[16];     /* min-replicas-to-write; "" if unknown */
-    bool             all_replicas_confirm; /* all that are connected */
-    int              saves;                /* enum hf__saves: automatic snapshots */
-    char             publish_error[160];   /* why scripts may not publish; "" if they may */
+    int64_t          now_s;              /* the server's clock */
+    char             fsync[16];          /* appendfsync; "" if unknown */
+    int64_t          confirming;         /* how many replicas confirm a grant, if all connected ones do; else 0 */
+    int              saves;              /* enum hf__saves: automatic snapshots */
+    char             publish_error[160]; /* why scripts may not publish; "" if they may */
 } hf__check;
 
 /* Reports the findings from an INFO reply. */
 void hf__check_info(hf__check *check, const char *info);
-
-/* Return a field of INFO as text or as a number. A missing field gives "" or 0. */
-const char *hf__info_text(const char *info, const char *field, char *text, size_t size);
-int64_t     hf__info_number(const char *info, const char *field);
-
-/* Reports the memory that the keys of fences take, if there are many (check_fences.c). */
-void hf__check_fences(hf__check *check, const char *info);
 
 /* Reports on the Sentinels. admin->sentinel must be set. */
 void hf__check_sentinels(hf__check *check);

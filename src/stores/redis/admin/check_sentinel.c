@@ -183,11 +183,11 @@ static void report_replicas(hf__check *check, const hf__sentinel_report *report)
     else
         hf__report(check->findings, HF_FINE, "replicas", "%zu, each reachable from here at its announced address",
                    known);
-    if (check->all_replicas_confirm && known > (size_t)check->admin->config->replicas)
+    if (check->confirming > 0 && known > (size_t)check->confirming)
         hf__report(check->findings, HF_NOTABLE, "replication",
                    "the Sentinels know %zu replicas, and may promote one that has confirmed no grant; connect all of "
-                   "them, and put replicas=%zu into the URL of every client",
-                   known, known);
+                   "them, or make the Sentinels forget the others with SENTINEL RESET",
+                   known);
     freeReplyObject(reply);
 }
 

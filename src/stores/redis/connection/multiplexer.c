@@ -18,6 +18,7 @@
 #include "base/time/clock.h"
 #include "stores/redis/connection/lending.h"
 #include "stores/redis/connection/multiplexer_io.h"
+#include "stores/redis/net/unsafe.h"
 
 #define RECHECK_US (2 * HF_US_PER_MS)
 
@@ -485,6 +486,14 @@ void hf__multiplexer_server_info(hf__multiplexer *mux, hf__server_info *info)
     pthread_mutex_lock(&mux->mutex);
     *info = mux->info;
     pthread_mutex_unlock(&mux->mutex);
+}
+
+int hf__multiplexer_refuse_if_unsafe(hf__multiplexer *mux, hf_error *err)
+{
+    pthread_mutex_lock(&mux->mutex);
+    int status = hf__refuse_if_unsafe(&mux->info, mux->config, mux->address, err);
+    pthread_mutex_unlock(&mux->mutex);
+    return status;
 }
 
 uint64_t hf__multiplexer_generation(const hf__multiplexer *mux)

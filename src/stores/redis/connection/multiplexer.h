@@ -88,6 +88,9 @@ void hf__multiplexer_abandon(hf__multiplexer *mux, const hf_error *cause);
 /* Copies the server info from the latest handshake. */
 void hf__multiplexer_server_info(hf__multiplexer *mux, hf__server_info *info);
 
+/* Applies hf__refuse_if_unsafe() to the latest handshake, if there was one. */
+int hf__multiplexer_refuse_if_unsafe(hf__multiplexer *mux, hf_error *err);
+
 /* Increases with each new connection. */
 uint64_t hf__multiplexer_generation(const hf__multiplexer *mux);
 

@@ -291,6 +291,7 @@ void hf__multiplexer_on_connected(hf__multiplexer *mux)
     if (!mux->config->is_redlock_server)
         hf__connection_set_ack_timeout(mux->conn);
     mux->info = *hf__connection_server_info(mux->conn);
+    hf__endpoint_note_server(mux->endpoint, &mux->info);
     if (mux->info.has_time)
         atomic_store(&mux->offset_us, mux->info.offset_us);
     snprintf(mux->address, sizeof mux->address, "%s", hf__connection_address(mux->conn));

@@ -6,8 +6,6 @@
 #include <stdlib.h>
 
 #include "base/error.h"
-#include "base/time/clock.h"
-#include "stores/redis/protocol/resp.h"
 
 #define POOL_MAX 8
 
@@ -21,9 +19,8 @@ struct hf__wait_pool {
     hf__endpoint           *endpoint;
     const hf_store_env     *env;
     hf__event_loop         *loop;
-    hf__command             ping;
-    char                    ping_text[HF__RESP_SHORT];
     pthread_mutex_t         mutex; /* guards the fields below */
+    bool                    closing;
     size_t                  count;
     pool_entry              entries[POOL_MAX];
 };
@@ -49,6 +46,9 @@ void hf__wait_pool_shutdown(hf__wait_pool *pool)
 {
     if (pool == NULL)
         return;
+    pthread_mutex_lock(&pool->mutex);
+    pool->closing = true;
+    pthread_mutex_unlock(&pool->mutex);
     for (size_t i = 0; i < pool->count; i++)
         hf__multiplexer_shutdown(pool->entries[i].mux);
 }
@@ -81,7 +81,7 @@ hf__multiplexer *hf__wait_pool_get(hf__wait_pool *pool)
 
     pthread_mutex_lock(&pool->mutex);
     entry = min_busy(pool);
-    if ((entry == NULL || entry->busy > 0) && pool->count < POOL_MAX &&
+    if ((entry == NULL || entry->busy > 0) && pool->count < POOL_MAX && !pool->closing &&
         hf__multiplexer_new_lazy(&mux, pool->config, pool->endpoint, pool->env, pool->loop, NULL) == HF_OK) {
         entry = &pool->entries[pool->count++];
         entry->mux = mux;
@@ -98,28 +98,6 @@ void hf__wait_pool_put(hf__wait_pool *pool, const hf__multiplexer *mux)
     for (size_t i = 0; i < pool->count; i++)
         pool->entries[i].busy -= pool->entries[i].mux == mux;
     pthread_mutex_unlock(&pool->mutex);
-}
-
-static void ping_done(hf__command *command, redisReply *reply, const hf_error *err)
-{
-    (void)command, (void)err;
-    freeReplyObject(reply);
-}
-
-/* The entry does not count as busy, or the first acquire would open a second connection. */
-void hf__wait_pool_connect(hf__wait_pool *pool)
-{
-    hf__multiplexer *mux = pool != NULL ? hf__wait_pool_get(pool) : NULL;
-
-    if (mux == NULL)
-        return;
-    hf__wait_pool_put(pool, mux);
-    pool->ping = (hf__command){.text = pool->ping_text,
-                               .len = hf__resp_short(pool->ping_text, HF__WORDS("PING")),
-                               .deadline_us = hf__after_ms(hf__now_us(), pool->config->server_timeout_ms),
-                               .patient = true,
-                               .done = ping_done};
-    hf__multiplexer_submit(mux, &pool->ping, false);
 }
 
 void hf__wait_pool_switch_server(hf__wait_pool *pool, const hf_error *cause)

@@ -25,16 +25,12 @@ int  hf__wait_pool_open(hf__wait_pool **pool, const hf__redis_config *config, hf
 void hf__wait_pool_shutdown(hf__wait_pool *pool);
 void hf__wait_pool_close(hf__wait_pool *pool);
 
-/* Returns a multiplexer that lives as long as the pool, or NULL if out of memory. Does not block. Put it back when
+/* Returns a multiplexer that lives as long as the pool, or NULL if none can be added. Does not block. Put it back when
  * WAIT has completed. */
 hf__multiplexer *hf__wait_pool_get(hf__wait_pool *pool);
 void             hf__wait_pool_put(hf__wait_pool *pool, const hf__multiplexer *mux);
 
 /* Calls hf__multiplexer_switch_server() on each multiplexer. NULL is allowed. */
 void hf__wait_pool_switch_server(hf__wait_pool *pool, const hf_error *cause);
-
-/* Starts to open the first connection, for which an acquire has no time far from the server. Call it once at most. NULL
- * is allowed. */
-void hf__wait_pool_connect(hf__wait_pool *pool);
 
 #endif

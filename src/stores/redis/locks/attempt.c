@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/error.h"
 #include "base/id.h"
@@ -13,6 +14,7 @@
 #include "base/time/clock.h"
 #include "stores/redis/connection/errors.h"
 #include "stores/redis/locks/operation.h"
+#include "stores/redis/locks/restart.h"
 #include "stores/redis/protocol/reply.h"
 #include "stores/shared/queue_rule.h"
 
@@ -45,22 +47,6 @@ static void write_cookie(const hf__operation *op, int64_t cookie)
         op->routed.repeats > 0 ? HF__REDIS_COOKIE_REPEATED : hf__redis_cookie_read(claim) & HF__REDIS_COOKIE_REPEATED;
 
     hf__redis_cookie_write(claim, cookie | repeated);
-}
-
-static void parse_grant(hf__operation *op, int64_t lease_ms, const redisReply *fence)
-{
-    hf_request *request = op->request;
-
-    if (lease_ms <= 0) {
-        request->status = hf__reply_unexpected(op->routed.node->mux, &request->err);
-        return;
-    }
-    request->verdict.answer = HF_GRANTED;
-    request->verdict.lease_ms = lease_ms < HF_LEASE_MAX_MS ? lease_ms : HF_LEASE_MAX_MS;
-    request->verdict.fence = hf__reply_number(fence, 0);
-    write_cookie(op, 0);
-    if (request->claim->fair)
-        hf__fair_entries_remove(&op->store->fair_entries, &request->claim->id);
 }
 
 static void copy_truncated(char *to, size_t size, const redisReply *from)
@@ -137,6 +123,38 @@ static void set_wait(hf__operation *op, int64_t left_ms, int listen_on)
                                                    op->seen, polls));
 }
 
+/* Reports a grant as a refusal. The waiter's next attempts renew it, and its release removes it. */
+static void withhold_grant(hf__operation *op, int64_t delay_ms)
+{
+    hf_verdict *verdict = &op->request->verdict;
+
+    verdict->answer = HF_REFUSED;
+    verdict->holder.left_ms = delay_ms;
+    snprintf(verdict->holder.note, sizeof verdict->holder.note, "a holder from before the server's restart");
+    set_wait(op, MIN(delay_ms, op->request->claim->lease_ms / 3), HF__LISTEN_OWN);
+}
+
+static void parse_grant(hf__operation *op, int64_t lease_ms, const redisReply *fence)
+{
+    hf_request *request = op->request;
+
+    if (lease_ms <= 0) {
+        request->status = hf__reply_unexpected(op->routed.node->mux, &request->err);
+        return;
+    }
+    if (request->claim->fair)
+        hf__fair_entries_remove(&op->store->fair_entries, &request->claim->id);
+    int64_t delay_ms = hf__restart_delay_ms(op);
+    if (delay_ms > 0) {
+        withhold_grant(op, delay_ms);
+        return;
+    }
+    request->verdict.answer = HF_GRANTED;
+    request->verdict.lease_ms = lease_ms < HF_LEASE_MAX_MS ? lease_ms : HF_LEASE_MAX_MS;
+    request->verdict.fence = hf__reply_number(fence, 0);
+    write_cookie(op, 0);
+}
+
 static void parse_refusal(hf__operation *op, const redisReply *reply)
 {
     hf_request *request = op->request;
@@ -152,6 +170,7 @@ static void parse_refusal(hf__operation *op, const redisReply *reply)
     verdict->place = place > 0 ? place : 0;
     verdict->lease_ms = place != 0 ? hf__redis_fair_entry_ms(op->store, request->claim) : 0;
     parse_holder(&verdict->holder, reply);
+    hf__restart_note_blocker(op, reply->element[REFUSED_OWNER], hf__reply_number(reply->element[REFUSED_LEFT], -1));
     set_wait(op, hf__reply_number(reply->element[REFUSED_LEFT], -1),
              (int)hf__reply_number(reply->element[REFUSED_LISTEN_ON], 1) & 7);
     if (place != 0 && is_refreshed(op))
@@ -273,11 +292,25 @@ static const char *own_note(const hf__operation *op)
     return claim->note;
 }
 
+/* Appends ARGV[3]; see lua/part_deadline.lua. */
+static void add_deadline(hf__operation *op)
+{
+    char        count[HF__AWAITED_TEXT], text[24 + HF__AWAITED_TEXT];
+    const char *awaited = hf__operation_awaited(op, count);
+
+    if (awaited[0] == '\0') {
+        hf__resp_number(&op->text, hf__operation_not_after(op));
+        return;
+    }
+    snprintf(text, sizeof text, "%" PRId64 " %s", hf__operation_not_after(op), awaited);
+    hf__resp_text(&op->text, text);
+}
+
 /* Appends ARGV[2] to ARGV[4], which all attempt scripts share. */
 static void add_common_args(hf__operation *op, enum queue_mode queue_mode)
 {
     hf__resp_number(&op->text, op->request->claim->lease_ms);
-    hf__resp_number(&op->text, hf__operation_not_after(op));
+    add_deadline(op);
     hf__resp_number(&op->text, queue_mode);
 }
 
@@ -286,7 +319,7 @@ static void add_keep_and_note(hf__operation *op)
 {
     static const char prefix[] = {HF__NOTE_CLIENT_INFO, '\0'};
 
-    if (op->store->config.forgets_fences && op->request->claim->kind != HF_KIND_SEMAPHORE)
+    if (op->store->config.forgets_fences)
         hf__resp_text(&op->text, "");
     else
         hf__resp_number(&op->text, hf__redis_keep_ms(op->store));
@@ -342,14 +375,13 @@ static void add_once_args(hf__operation *op, const hf__script *script)
     hf__resp_number(&op->text, claim->once->tries);
     hf__resp_number(&op->text, claim->once->counted ? claim->lease_ms + claim->once->keep_ms : 0);
     hf__client_info_write(&op->store->client_info, &op->text, "", claim->note);
-    hf__resp_number(&op->text, op->store->config.replicas > 0);
+    hf__resp_number(&op->text, op->replicas > 0);
 }
 
 /* Whether ARGV[5] and ARGV[6] of a mutex's attempt can be left out. */
 static bool has_defaults(const hf__operation *op)
 {
-    return op->request->claim->once == NULL && hf__redis_keep_ms(op->store) == HF__FENCE_KEEP_MS &&
-           !op->store->config.forgets_fences && !op->store->config.cluster && own_note(op)[0] == '\0';
+    return op->request->claim->once == NULL && op->store->config.forgets_fences && own_note(op)[0] == '\0';
 }
 
 static void compose_mutex(hf__operation *op)

@@ -12,6 +12,8 @@
 #include "stores/redis/connection/errors.h"
 #include "stores/redis/connection/wait_pool.h"
 
+#define RECOUNT_MIN_MS 500 /* the time that a request must have left to be repeated */
+
 struct hf__confirm {
     hf__operation   *op; /* NULL if it has completed and only WAIT is pending */
     hf__wait_pool   *wait_pool;
@@ -24,6 +26,7 @@ struct hf__confirm {
     atomic_int       pending;      /* outstanding replies */
     uint64_t         generation;   /* the connection that delivered the attempt's reply */
     bool             resend;       /* the attempt must be sent again */
+    bool             is_repeat;    /* an earlier WAIT has counted too few replicas */
     bool             wait_replied; /* WAIT got a reply on that same connection */
     int64_t          confirmed;    /* number of replicas; -1 after an error */
     hf_error         err;          /* why WAIT failed */
@@ -37,8 +40,14 @@ bool hf__confirm_applies(const hf__redis *store, const hf_request *request)
     if (store->config.replicas == 0)
         return false;
     if (request->verb == HF_VERB_RENEW) /* the caller of hf_renew() drives its request, and the renewer does not */
-        return request->driven && request->count == 1 && request->renewals[0].lease_ms > 0;
+        return request->driven && request->count == 1 && request->renewals[0].lease_ms > 0 &&
+               (store->config.replicas > 0 || atomic_load(&store->has_met_replicas));
     return request->verb == HF_VERB_ATTEMPT || request->verb == HF_VERB_DETACH || request->complete;
+}
+
+int hf__confirm_replicas(const hf__operation *op)
+{
+    return hf__confirm_applies(op->store, op->request) ? hf__node_replicas(op->routed.node, &op->store->config) : 0;
 }
 
 bool hf__confirm_begin(hf__operation *op, void (*complete)(hf__operation *op))
@@ -101,15 +110,20 @@ static void fail(hf__confirm *confirm, const char *outcome)
 
     memset(&request->verdict, 0, sizeof request->verdict);
     hf__multiplexer_address(confirm->mux, address, sizeof address);
-    if (confirm->confirmed < 0)
+    if (confirm->confirmed < 0 && cause.status == HF_EREFUSED)
+        request->status = hf__fail(&request->err, cause.status,
+                                   "%s by %s, but not confirmed by replicas, because the server refuses the command "
+                                   "WAIT; give the user +wait, or add replicas=0 to the URL to accept that a failover "
+                                   "may lose locks and marks",
+                                   what, address);
+    else if (confirm->confirmed < 0)
         request->status = hf__fail(&request->err, cause.status, "%s by %s, but not confirmed by replicas: %s", what,
                                    address, cause.text);
     else
-        request->status =
-            hf__fail(&request->err, HF_ENOQUORUM,
-                     "%s by %s, but only %" PRId64 " of %d replicas confirmed it in %" PRId64
-                     " ms; %s (replicas= and replicas-timeout= of the URL)",
-                     what, address, confirm->confirmed, op->store->config.replicas, confirm->wait_ms, outcome);
+        request->status = hf__fail(&request->err, HF_ENOQUORUM,
+                                   "%s by %s, but only %" PRId64 " of %d replicas confirmed it in %" PRId64
+                                   " ms; %s; check the replicas, or set replicas-timeout= or replicas= in the URL",
+                                   what, address, confirm->confirmed, op->replicas, confirm->wait_ms, outcome);
     finish(confirm);
 }
 
@@ -136,6 +150,16 @@ static void undo(hf__confirm *confirm)
 
 /* ---- replies ---- */
 
+/* A replica may have died since the script counted it. A caller that waits repeats its attempt anyway. */
+static bool is_worth_recounting(const hf__confirm *confirm)
+{
+    const hf_request *request = confirm->op->request;
+
+    return confirm->store->config.replicas == HF__REPLICAS_REPORTED && !confirm->is_repeat && confirm->confirmed >= 0 &&
+           !(request->verb == HF_VERB_ATTEMPT && request->queue) &&
+           hf__ms_until(request->deadline_us, hf__now_us()) >= RECOUNT_MIN_MS;
+}
+
 static void conclude(hf__confirm *confirm)
 {
     hf__operation *op = confirm->op;
@@ -149,9 +173,12 @@ static void conclude(hf__confirm *confirm)
         finish(confirm);
     } else if (confirm->resend) {
         confirm->resend = false;
-        hf__confirm_submit(confirm, NULL, false);
-    } else if (confirm->confirmed >= op->store->config.replicas) {
+        hf__routed_send(&op->routed, NULL, false);
+    } else if (confirm->confirmed >= op->replicas) {
         finish(confirm);
+    } else if (is_worth_recounting(confirm)) {
+        confirm->is_repeat = true;
+        hf__routed_send(&op->routed, NULL, false);
     } else if (request->verdict.answer != HF_GRANTED) {
         fail(confirm, "a failover may lose it");
     } else if (request->queue) { /* the caller retries, and a late release would remove its next grant */
@@ -208,6 +235,16 @@ void hf__confirm_resend(hf__confirm *confirm)
     count_reply(confirm);
 }
 
+void hf__confirm_abandon(hf__operation *op)
+{
+    hf__confirm *confirm = op->confirm;
+
+    op->confirm = NULL;
+    op->wait_mux = NULL;
+    confirm->op = NULL;
+    count_reply(confirm);
+}
+
 /* ---- sending ---- */
 
 /* Leaves time for the reply, and to release the grant if it is not confirmed. */
@@ -219,17 +256,19 @@ static int64_t wait_ms(const hf__confirm *confirm)
 
     if (left_ms > max_ms)
         left_ms = max_ms;
+    if (confirm->is_repeat)
+        left_ms /= 3;
     return left_ms > 1 ? left_ms : 1; /* WAIT treats 0 as no timeout */
 }
 
-void hf__confirm_submit(hf__confirm *confirm, hf__command *before, bool driven)
+hf__command *hf__confirm_wait_command(hf__confirm *confirm)
 {
-    hf__command *all[] = {before, &confirm->op->routed.command, &confirm->wait};
-    char         count[12], ms[24];
+    char    count[12], ms[24];
+    int64_t limit_ms = wait_ms(confirm);
 
-    confirm->wait_ms = wait_ms(confirm);
-    snprintf(count, sizeof count, "%d", confirm->op->store->config.replicas);
-    snprintf(ms, sizeof ms, "%" PRId64, confirm->wait_ms);
+    confirm->wait_ms = (confirm->is_repeat ? confirm->wait_ms : 0) + limit_ms;
+    snprintf(count, sizeof count, "%d", confirm->op->replicas);
+    snprintf(ms, sizeof ms, "%" PRId64, limit_ms);
     confirm->wait = (hf__command){.text = confirm->text,
                                   .deadline_us = confirm->op->request->deadline_us,
                                   .done = wait_done,
@@ -239,5 +278,5 @@ void hf__confirm_submit(hf__confirm *confirm, hf__command *before, bool driven)
     confirm->wait_replied = false;
     confirm->confirmed = -1;
     atomic_store(&confirm->pending, 2);
-    hf__multiplexer_submit_all(confirm->mux, before != NULL ? all : all + 1, before != NULL ? 3 : 2, driven);
+    return &confirm->wait;
 }

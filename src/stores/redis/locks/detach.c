@@ -27,12 +27,14 @@ static void compose(hf__operation *op)
     bool                     renews = op->request->verb == HF_VERB_RENEW;
     const hf_renewal         renewal = {.claim = claim, .lease_ms = detaches ? claim->lease_ms : 0};
     const hf__renew_command *nested = hf__renew_command_of(op->store, claim);
+    char                     awaited[HF__AWAITED_TEXT];
 
-    hf__operation_script(op, &hf__script_detach, nested->keys, nested->args + 3);
+    hf__operation_script(op, &hf__script_detach, nested->keys, nested->args + 4);
     nested->write(&op->text, op->store, op->name, op->name_len, renews ? op->request->renewals : &renewal);
     hf__resp_text(&op->text, nested->script->name);
     hf__resp_text(&op->text, detaches ? op->store->client_info.value.bytes : "");
     hf__resp_number(&op->text, renews);
+    hf__resp_text(&op->text, hf__operation_awaited(op, awaited));
 }
 
 void hf__redis_detach(hf__redis *store, hf_request *request)
@@ -41,10 +43,4 @@ void hf__redis_detach(hf__redis *store, hf_request *request)
 
     if (op != NULL)
         hf__operation_send(op);
-}
-
-void hf__redis_renew_confirmed(hf__redis *store, hf_request *request)
-{
-    request->claim = request->renewals[0].claim;
-    hf__redis_detach(store, request);
 }

@@ -21,14 +21,14 @@ typedef struct hf__redis {
     hf__event_loop  *loop;
     hf__fair_entries fair_entries;
     hf__client_info  client_info;
-    size_t           prefix_len; /* length of config.prefix */
+    size_t           prefix_len;       /* length of config.prefix */
+    atomic_bool      has_met_replicas; /* a master has reported some */
 } hf__redis;
 
 /* These implement begin(). */
 void hf__redis_attempt(hf__redis *store, hf_request *request);
 void hf__redis_release(hf__redis *store, hf_request *request);
-void hf__redis_renew_confirmed(hf__redis *store, hf_request *request); /* one claim; see confirm.h */
-void hf__redis_detach(hf__redis *store, hf_request *request);          /* also attaches */
+void hf__redis_detach(hf__redis *store, hf_request *request); /* also attaches, and renews with confirmation */
 
 /* So does this. Redlock passes the time until which a late reply is useful (connection/command.h); others NULL. */
 void hf__redis_renew(hf__redis *store, hf_request *request, const atomic_int_least64_t *useful_until_us);

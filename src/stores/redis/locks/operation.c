@@ -21,6 +21,7 @@
 #define FIXED_BYTES 160 /* header, owner and numbers */
 #define KEY_BYTES 37    /* per key, without the name */
 
+#define RECOUNTS_MAX 4
 #define FAR_US (50 * HF_US_PER_MS)
 
 static hf__multiplexer *mux_of(const hf__operation *op)
@@ -60,14 +61,21 @@ static void set_command(hf__operation *op, const hf__buffer *text)
                                        .is_undo = op->is_undo};
 }
 
-/* Rebuilds the command for another node, which has a different clock. */
+static void build_command(hf__operation *op)
+{
+    op->replicas = hf__confirm_replicas(op);
+    if (op->compose != NULL)
+        op->compose(op);
+}
+
+/* Rebuilds the command for another node, which has a different clock, or for another number of replicas. */
 static void compose_again(hf__routed_command *routed)
 {
     hf__operation *op = routed->command.owner;
 
     op->text.len = 0;
     hf__buffer_finish(&op->eval);
-    op->compose(op);
+    build_command(op);
     set_command(op, &op->text);
     op->sent_us = hf__now_us();
 }
@@ -90,19 +98,40 @@ static bool resend_after_noscript(hf__operation *op)
     return true;
 }
 
+/* Returns true if the script has found another number of replicas, and the command is being sent again. */
+static bool resend_after_recount(hf__operation *op, const redisReply *reply)
+{
+    int replicas = hf__reply_replicas(reply);
+
+    if (replicas < 0 || op->compose == NULL || op->recounts++ == RECOUNTS_MAX)
+        return false;
+    atomic_store(&op->routed.node->endpoint.replicas, replicas);
+    compose_again(&op->routed);
+    return !op->text.failed && hf__routed_resend(&op->routed);
+}
+
+/* Returns true, and frees the reply, if the command is being sent again. */
+static bool retry(hf__operation *op, redisReply *reply, const hf_error *err)
+{
+    bool resent = hf__reply_is_noscript(reply) && resend_after_noscript(op);
+
+    if (!resent && op->confirm != NULL && (reply == NULL || reply->type == REDIS_REPLY_ERROR))
+        hf__confirm_abandon(op);
+    if (!resent && !resend_after_recount(op, reply))
+        return hf__routed_retry(&op->routed, reply, err);
+    freeReplyObject(reply);
+    return true;
+}
+
 static void operation_done(hf__command *command, redisReply *reply, const hf_error *err)
 {
     hf__operation *op = command->owner;
     hf_request    *request = op->request;
 
-    if (hf__reply_is_noscript(reply) && resend_after_noscript(op)) {
-        freeReplyObject(reply);
+    if (retry(op, reply, err))
         return;
-    }
-    if (op->confirm != NULL)
-        op->routed.router->ops->learn(&op->routed, reply); /* no retry: it shares a connection with WAIT */
-    else if (hf__routed_retry(&op->routed, reply, err))
-        return;
+    if (atomic_load(&op->routed.node->endpoint.replicas) > 0)
+        atomic_store(&op->store->has_met_replicas, true);
     if (reply == NULL) {
         request->err = *err;
         request->status = err->status;
@@ -116,6 +145,18 @@ static void operation_done(hf__command *command, redisReply *reply, const hf_err
         freeReplyObject(reply);
     if (op->confirm == NULL || !hf__confirm_on_reply(op->confirm))
         complete(op);
+}
+
+static hf__multiplexer *prepare(hf__routed_command *routed, hf__command **after)
+{
+    hf__operation *op = routed->command.owner;
+
+    if (op->replicas == 0)
+        return routed->node->mux;
+    if (op->confirm == NULL && !hf__confirm_begin(op, complete))
+        return NULL;
+    *after = hf__confirm_wait_command(op->confirm);
+    return op->wait_mux;
 }
 
 static void fail_request(hf_request *request)
@@ -150,6 +191,7 @@ hf__operation *hf__operation_new(hf__redis *store, hf_request *request, hf__repl
     op->on_reply = on_reply;
     op->compose = compose;
     op->routed.compose = compose != NULL ? compose_again : NULL;
+    op->routed.prepare = prepare;
     op->driven = request->driven && !store->config.is_redlock_server;
     op->routed.driven = request->driven;
     op->name = claim->name;
@@ -262,14 +304,12 @@ static bool must_avoid_noscript(const hf__operation *op)
 void hf__operation_send(hf__operation *op)
 {
     hf__command *before;
-    bool         confirmed = op->routed.node->wait_pool != NULL && hf__confirm_applies(op->store, op->request);
 
-    if (op->compose != NULL)
-        op->compose(op);
+    build_command(op);
     op->send_source = op->send_source || must_avoid_noscript(op);
     if (op->send_source)
         hf__resp_eval(&op->eval, &op->text, op->script);
-    if (op->text.failed || op->eval.failed || (confirmed && !hf__confirm_begin(op, complete))) {
+    if (op->text.failed || op->eval.failed) {
         hf_request *request = op->request;
         hf__operation_free(op);
         fail_request(request);
@@ -278,10 +318,17 @@ void hf__operation_send(hf__operation *op)
     op->sent_us = hf__now_us();
     before = hf__redis_client_info_due(op->store, op->sent_us, op->request->deadline_us);
     set_command(op, op->send_source ? &op->eval : &op->text);
-    if (op->confirm != NULL)
-        hf__confirm_submit(op->confirm, before, op->driven);
-    else
-        hf__routed_send(&op->routed, before, op->request->driven);
+    hf__routed_send(&op->routed, before, op->request->driven);
+}
+
+const char *hf__operation_awaited(const hf__operation *op, char text[HF__AWAITED_TEXT])
+{
+    if (op->store->config.replicas != HF__REPLICAS_REPORTED || !hf__confirm_applies(op->store, op->request))
+        return "*";
+    if (op->replicas == 0)
+        return "";
+    snprintf(text, HF__AWAITED_TEXT, "%d", op->replicas);
+    return text;
 }
 
 int64_t hf__operation_not_after(const hf__operation *op)
@@ -300,7 +347,7 @@ void hf__operation_drive(hf_request *request)
     router = op->routed.router;
     router->ops->enter(router);
     do
-        hf__multiplexer_drive(mux_of(op), &op->routed.finished, request->deadline_us);
+        hf__multiplexer_drive(op->routed.driven_mux, &op->routed.finished, request->deadline_us);
     while (router->ops->resume(&op->routed));
     router->ops->exit(router);
     hf__operation_free(op);

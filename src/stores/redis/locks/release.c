@@ -62,7 +62,7 @@ static void begin_script(hf__operation *op, const hf__script *script, const hf__
     if (op->is_undo)
         hf__operation_script(op, undo, keys, args + 1);
     else if (changes_mark(op->request))
-        hf__operation_script(op, &hf__script_release_once, keys + 1, args + 7);
+        hf__operation_script(op, &hf__script_release_once, keys + 1, args + 8);
     else
         hf__operation_script(op, script, keys, args);
 }
@@ -79,6 +79,7 @@ static void add_last_args(hf__operation *op, const hf__script *script)
 {
     const hf_request *request = op->request;
     const hf_claim   *claim = request->claim;
+    char              awaited[HF__AWAITED_TEXT];
 
     add_common_args(op);
     if (!changes_mark(request))
@@ -90,6 +91,7 @@ static void add_last_args(hf__operation *op, const hf__script *script)
     hf__client_info_write(&op->store->client_info, &op->text, "", request->note != NULL ? request->note : claim->note);
     hf__resp_bytes(&op->text, hf__mark_result(request), hf__mark_result_len(request));
     hf__resp_text(&op->text, request->complete ? "done" : request->try_end == HF_TRY_FAILED ? "failed" : "unused");
+    hf__resp_text(&op->text, hf__operation_awaited(op, awaited));
 }
 
 static void compose_mutex(hf__operation *op)

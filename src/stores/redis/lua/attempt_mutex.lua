@@ -12,13 +12,13 @@
 --          8 notes of the holders
 -- ARGV     1 owner
 --          2 lease (ms)
---          3 deadline of this request (server time, us)
+--          3 deadline of this request (server time, us), and the replicas; see part_deadline.lua
 --          4 wait mode. '0': do not wait. '1': join the wake list if refused. '2': like '1', but yield a free lock to
 --            the head of the wake list. '3': like '1', but the client expects to be in the list already.
---          5 TTL of the fence (ms), '' for forget-fences, or '0' for Redisson's counter
+--          5 TTL of the fence (ms), '' for the default, or '0' for Redisson's counter
 --          6 the claim's note, or ''
 --          7 time for the head of the fair queue to take a free lock (ms)
---          ARGV[5] to ARGV[7] are left out if all have their defaults: a day, no note, and 5 s.
+--          ARGV[5] to ARGV[7] are left out if all have their defaults: '', no note, and 5 s.
 -- Writes   The fence, the lock with its TTL, and the wake list. A repeated attempt renews its own grant.
 -- Returns  fence, as a string            granted for the requested lease
 --          {1, remaining lease, fence}   granted earlier

@@ -39,7 +39,9 @@ end
 
 -- A claim with a tombstone was released before, and min_hold_ms may still keep its grant.
 local function answer_with(mark)
+  local awaited = string.match(ARGV[3], ' (.*)') or ''
   --#include part_role.lua
+  --#include part_replicas.lua
   local released = redis.call('EXISTS', KEYS[3]) == 0 and release()
   if is_error(released) then
     return released

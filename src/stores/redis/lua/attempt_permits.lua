@@ -14,7 +14,7 @@
 --          3 deadline of this request (server time, us)
 --          4 wait mode. '0': do not wait. '1': join the wake list if refused. '2': like '1', but yield free permits to
 --            another waiter.
---          5 TTL of the fence (ms), or '0' for Redisson's counter
+--          5 TTL of the fence (ms), '' for the default, or '0' for Redisson's counter
 --          6 the claim's note, or ''
 --          7 number of permits
 --          8 limit
@@ -31,7 +31,7 @@ if redis.call('EXISTS', KEYS[4]) == 1 then
   return {4}
 end
 local DAY = 86400000
-local keep = ARGV[5] == '0' and DAY or math.min(DAY, tonumber(ARGV[5]))
+local keep = ARGV[5] == '0' and DAY or math.min(DAY, tonumber(ARGV[5]) or DAY)
 local ms = math.floor(now / 1000)
 local lease, weight, limit = tonumber(ARGV[2]), tonumber(ARGV[7]), tonumber(ARGV[8])
 local first = string.sub(ARGV[10], 1, 12)

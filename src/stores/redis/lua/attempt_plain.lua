@@ -11,10 +11,10 @@
 --          2 lease (ms)
 --          3 deadline of this request (server time, us)
 --          4 wait mode, as in attempt_mutex.lua
---          5 TTL of the fence (ms), or '' for forget-fences
+--          5 TTL of the fence (ms), or '' for the default
 --          6 the claim's note, or ''
 --          7 owner
---          ARGV[5] and ARGV[6] are left out if they are a day and no note.
+--          ARGV[5] and ARGV[6] are left out if both are ''.
 -- Writes   The fence, the lock with its TTL, and the wake list.
 -- Returns  As attempt_mutex.lua. Subscription 1 means that the holder is foreign and will not publish its release.
 --#include part_deadline.lua

@@ -15,7 +15,7 @@
 --          3 deadline of this request (server time, us)
 --          4 wait mode. '0': do not wait. '1': join the wake list if refused. '2': like '1', but yield a free lock to
 --            an earlier waiter.
---          5 TTL of the fence (ms), '' for forget-fences, or '0' for Redisson's counter
+--          5 TTL of the fence (ms), '' for the default, or '0' for Redisson's counter
 --          6 the claim's note, or ''
 --          7 '1' for a writer
 --          8 for a fair claim: how long its place lasts without a refresh (ms)

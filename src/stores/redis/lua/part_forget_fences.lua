@@ -2,19 +2,32 @@
 -- The end of part_fence.lua for a name that had no fence. Adds its key to the recent ones, and now and then deletes the
 -- oldest of those. The floor is raised to their highest fence first, and a name without a fence starts above the floor.
 --
--- Clients up to 0.6 do not read the floor. So the keys that they create stay, as does a fence that is ahead of the
--- clock. A shorter TTL would not do, because they write a new fence without extending the TTL.
+-- The recent keys stay so that a name in steady use needs none of this. So does a fence that is ahead of the clock.
 --
 -- Errors are ignored: a key that is not deleted here expires after its day.
--- luacheck: read globals now fence_key floor FLOOR DEFAULT_KEEP
-local RECENT, RECENT_COUNT, BATCH = 'holdfast_fence:recent', 500, 50
-local may_add = not redis.acl_check_cmd or redis.acl_check_cmd('ZADD', RECENT, now, fence_key) -- spares the ACL LOG
-local count = may_add and redis.pcall('ZADD', RECENT, now, fence_key) == 1 and redis.pcall('ZCARD', RECENT)
-if type(count) == 'number' and count % BATCH == 1 then
+-- luacheck: read globals now fence_key floor FLOOR RECENT DEFAULT_KEEP SHORT_KEEP
+local RECENT_COUNT, BATCH = 500, 50
+local added = redis.pcall('ZADD', RECENT, now, fence_key)
+local count = added == 1 and redis.pcall('ZCARD', RECENT)
+if type(added) == 'table' then -- a server before 7.0 cannot be asked about its ACL
+  redis.pcall('PEXPIRE', fence_key, SHORT_KEEP)
+elseif type(count) == 'number' and count % BATCH == 1 then
+  -- Deletes the keys of a semaphore that Holdfast has created, if all its permits are free and nobody waits.
+  local function delete_idle_semaphore(lock, name)
+    local holders = 'holdfast_holders:' .. name
+    local limit = redis.call('HGET', holders, 'limit')
+    return limit and redis.pcall('GET', lock) == limit and redis.call('PTTL', lock) >= 0 and
+        redis.call('EXISTS', name .. ':timeout', 'holdfast_wake:' .. name) == 0 and redis.call('DEL', lock, holders)
+  end
+
   -- The names N and {N} have the same key for their fences.
-  local function is_held(key)
+  local function is_in_use(key)
     local name = string.match(key, ':(.*)')
-    return redis.call('EXISTS', name, string.match(name, '^{(.*)}$') or name) > 0
+    local bare = string.match(name, '^{(.*)}$') or name
+    if redis.call('EXISTS', name, bare) == 0 then
+      return false
+    end
+    return not delete_idle_semaphore(redis.call('EXISTS', name) == 1 and name or bare, name)
   end
 
   -- Returns the keys that were last used before `before_us`, and the new floor. Keys in use become recent again.
@@ -22,7 +35,7 @@ if type(count) == 'number' and count % BATCH == 1 then
     local idle, new_floor = {}, tonumber(floor) or 0
     for _, key in ipairs(keys) do
       local value = tonumber(redis.pcall('GET', key))
-      if value and (value > before_us or is_held(key)) then
+      if value and (value > before_us or is_in_use(key)) then
         redis.call('ZADD', RECENT, now, key)
       elseif value and redis.call('PTTL', key) >= 0 then -- fence=redisson removes the TTL
         idle[#idle + 1], new_floor = key, math.max(new_floor, value)

@@ -4,6 +4,9 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
+
+#include "base/time/clock.h"
 
 hf__hosts *hf__hosts_new(const hf__host_port *list, size_t count)
 {
@@ -70,8 +73,22 @@ void hf__endpoint_set(hf__endpoint *endpoint, hf__hosts *hosts)
     pthread_mutex_lock(&endpoint->mutex);
     before = endpoint->hosts;
     endpoint->hosts = hosts;
+    endpoint->run_id[0] = '\0'; /* a failover is no restart */
     pthread_mutex_unlock(&endpoint->mutex);
     hf__hosts_unref(before);
+}
+
+/* The uptime is a difference of whole seconds, which is up to a second too high. */
+void hf__endpoint_note_server(hf__endpoint *endpoint, const hf__server_info *info)
+{
+    pthread_mutex_lock(&endpoint->mutex);
+    if (info->run_id[0] != '\0' && strcmp(info->run_id, endpoint->run_id) != 0) {
+        if (endpoint->run_id[0] != '\0')
+            atomic_store(&endpoint->restarted_us, hf__now_us() - MAX(info->uptime_s - 1, 0) * HF_US_PER_S);
+        atomic_store(&endpoint->replicas, info->online_replicas);
+        memcpy(endpoint->run_id, info->run_id, sizeof endpoint->run_id);
+    }
+    pthread_mutex_unlock(&endpoint->mutex);
 }
 
 void hf__endpoint_set_stale(hf__endpoint *endpoint, const hf__hosts *hosts)

@@ -13,6 +13,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "stores/redis/net/handshake.h"
 #include "stores/redis/protocol/config.h"
 
 /* An immutable, reference-counted list of hosts. It is empty for a Unix socket, whose path is in the config. */
@@ -29,6 +30,11 @@ void       hf__hosts_unref(hf__hosts *hosts); /* NULL is allowed */
 typedef struct hf__endpoint {
     pthread_mutex_t mutex;
     hf__hosts      *hosts;
+
+    /* What all connections know about the server. */
+    char                 run_id[sizeof((hf__server_info *)0)->run_id]; /* guarded by the mutex */
+    atomic_int_least64_t restarted_us; /* when it started at the latest, if it has replaced another; else 0 */
+    atomic_int           replicas;     /* how many it has last reported (lua/part_replicas.lua) */
 
     /* Called when a connection to these hosts failed or reached the wrong server. It runs on any thread, possibly
      * under a multiplexer's or listener's mutex, so it may only set a flag and wake a thread. Set it before the
@@ -51,6 +57,9 @@ hf__hosts *hf__endpoint_hosts(hf__endpoint *endpoint);
 
 /* Replaces the hosts, taking over the caller's reference. */
 void hf__endpoint_set(hf__endpoint *endpoint, hf__hosts *hosts);
+
+/* Call when a connection for commands has opened. */
+void hf__endpoint_note_server(hf__endpoint *endpoint, const hf__server_info *info);
 
 void hf__endpoint_set_stale(hf__endpoint *endpoint, const hf__hosts *hosts);
 

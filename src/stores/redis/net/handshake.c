@@ -5,18 +5,20 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/error.h"
 #include "base/name.h"
 #include "base/time/clock.h"
 #include "base/url/password.h"
+#include "stores/redis/protocol/info.h"
 #include "stores/redis/protocol/resp.h"
 
 #define FIXED_BYTES 400  /* upper bound of the handshake without user, password and client name */
 #define SECRET_MIN 3     /* a shorter password would match almost any text */
 #define SECRET_PREFIX 16 /* the server may echo only the start of a longer password */
 
-enum step { AUTH = 1, SELECT, SETNAME, TIME, INFO_SERVER, INFO_REPLICATION };
+enum step { AUTH = 1, SELECT, SETNAME, TIME, INFO_SERVER, INFO_REPLICATION, INFO_MEMORY, INFO_CRDT };
 
 /* ---- commands ---- */
 
@@ -61,6 +63,8 @@ char *hf__handshake_begin(hf__handshake *handshake, const hf__redis_config *conf
     if (!config->is_sentinel) { /* a Sentinel's clock and role do not matter */
         add_step(handshake, &text, TIME, HF__WORDS("TIME"));
         add_step(handshake, &text, INFO_REPLICATION, HF__WORDS("INFO", "replication"));
+        add_step(handshake, &text, INFO_MEMORY, HF__WORDS("INFO", "memory"));
+        add_step(handshake, &text, INFO_CRDT, HF__WORDS("INFO", "crdt"));
     }
     *len = text.len;
     if (!text.failed)
@@ -80,43 +84,19 @@ void hf__handshake_finish(hf__handshake *handshake)
 
 /* ---- server info ---- */
 
-/* Copies the value of "key:" from an INFO reply. */
-static void info_field(const redisReply *reply, const char *key, char *value, size_t size)
-{
-    size_t      key_len = strlen(key);
-    const char *line = reply->str, *end = reply->str + reply->len;
-
-    value[0] = '\0';
-    while (line < end) {
-        const char *stop = memchr(line, '\n', (size_t)(end - line));
-        size_t      len = (size_t)((stop != NULL ? stop : end) - line);
-
-        if (len > key_len && line[key_len] == ':' && memcmp(line, key, key_len) == 0) {
-            const char *from = line + key_len + 1;
-            size_t      count = len - key_len - 1;
-            while (count > 0 && (from[count - 1] == '\r' || from[count - 1] == ' '))
-                count--;
-            hf__name_show(from, count, value, size);
-            return;
-        }
-        line += len + 1;
-    }
-}
-
 static int parse_server(hf__server_info *info, const hf__redis_config *config, const redisReply *reply,
                         const char *address, hf_error *err)
 {
-    char uptime[24], mode[16];
+    char mode[16];
     bool is_sentinel;
 
-    info_field(reply, "run_id", info->run_id, sizeof info->run_id);
-    info_field(reply, "redis_version", info->version, sizeof info->version);
-    info_field(reply, "valkey_version", info->valkey, sizeof info->valkey);
-    info_field(reply, "uptime_in_seconds", uptime, sizeof uptime);
-    info->uptime_s = strtoll(uptime, NULL, 10);
-    info_field(reply, "redis_mode", mode, sizeof mode);
+    hf__info_text(reply->str, "run_id", info->run_id, sizeof info->run_id);
+    hf__info_text(reply->str, "redis_version", info->version, sizeof info->version);
+    hf__info_text(reply->str, "valkey_version", info->valkey, sizeof info->valkey);
+    info->uptime_s = MIN(MAX(hf__info_number(reply->str, "uptime_in_seconds"), 0), INT32_MAX);
+    hf__info_text(reply->str, "redis_mode", mode, sizeof mode);
     if (mode[0] == '\0')
-        info_field(reply, "server_mode", mode, sizeof mode); /* Valkey */
+        hf__info_text(reply->str, "server_mode", mode, sizeof mode); /* Valkey */
     is_sentinel = strcmp(mode, "sentinel") == 0;
     if (config->is_sentinel && !is_sentinel && mode[0] != '\0')
         return hf__fail(err, HF_EREFUSED, "%s is not a Sentinel but a Redis server (mode: %s)", address, mode);
@@ -130,18 +110,35 @@ static int parse_server(hf__server_info *info, const hf__redis_config *config, c
 static int parse_role(hf__server_info *info, const hf__redis_config *config, const redisReply *reply,
                       const char *address, hf_error *err)
 {
-    char role[16], host[128], port[16];
+    char role[32], host[128], port[16];
 
-    info_field(reply, "role", role, sizeof role);
+    hf__info_text(reply->str, "role", role, sizeof role);
     info->replica = strcmp(role, "slave") == 0 || strcmp(role, "replica") == 0;
+    info->several_masters = strcmp(role, "active-replica") == 0; /* KeyDB */
+    for (const char *at = reply->str; (at = strstr(at, "state=online")) != NULL; at++)
+        info->online_replicas++;
     if (!info->replica || config->any_role)
         return HF_OK;
-    info_field(reply, "master_host", host, sizeof host);
-    info_field(reply, "master_port", port, sizeof port);
+    hf__info_text(reply->str, "master_host", host, sizeof host);
+    hf__info_text(reply->str, "master_port", port, sizeof port);
     return hf__fail(err, HF_EUNREACHABLE,
                     "the Redis server %s is a replica of %s:%s and takes no locks (READONLY); the URL must lead to its "
                     "master",
                     address, host, port);
+}
+
+static int parse_info(hf__server_info *info, const hf__redis_config *config, int step, const redisReply *reply,
+                      const char *address, hf_error *err)
+{
+    if (step == INFO_SERVER)
+        return parse_server(info, config, reply, address, err);
+    if (step == INFO_REPLICATION)
+        return parse_role(info, config, reply, address, err);
+    if (step == INFO_MEMORY && hf__info_may_evict(reply->str))
+        hf__info_text(reply->str, "maxmemory_policy", info->eviction, sizeof info->eviction);
+    if (step == INFO_CRDT && strstr(reply->str, "\ncrdt_") != NULL) /* Redis Enterprise's Active-Active */
+        info->several_masters = true;
+    return HF_OK;
 }
 
 static void parse_time(const hf__handshake *handshake, const redisReply *reply)
@@ -267,11 +264,7 @@ int hf__handshake_on_reply(hf__handshake *handshake, const hf__redis_config *con
         return hf__fail(err, HF_EREFUSED, "%s does not answer like a Redis server", address);
     if (step == TIME)
         parse_time(handshake, reply);
-    if (step == INFO_SERVER && reply->type == REDIS_REPLY_STRING)
-        return parse_server(handshake->info, config, reply, address, err);
-    if (step == INFO_REPLICATION && reply->type == REDIS_REPLY_STRING)
-        return parse_role(handshake->info, config, reply, address, err);
-    return HF_OK;
+    return reply->type == REDIS_REPLY_STRING ? parse_info(handshake->info, config, step, reply, address, err) : HF_OK;
 }
 
 bool hf__handshake_is_done(const hf__handshake *handshake)

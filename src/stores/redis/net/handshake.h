@@ -14,7 +14,7 @@
 
 #include "stores/redis/protocol/config.h"
 
-#define HF__HANDSHAKE_MAX 6
+#define HF__HANDSHAKE_MAX 8
 
 /* What the handshake learned about the server. Unknown fields are empty or 0. */
 typedef struct hf__server_info {
@@ -22,6 +22,9 @@ typedef struct hf__server_info {
     char    version[32]; /* redis_version */
     char    valkey[32];  /* valkey_version: empty on Redis */
     bool    replica;
+    int     online_replicas;
+    char    eviction[32];    /* the maxmemory-policy, if the server may evict our keys */
+    bool    several_masters; /* other servers take writes too */
     int64_t uptime_s;
     bool    has_time;
     int64_t offset_us;     /* the server's clock minus hf__now_us() */

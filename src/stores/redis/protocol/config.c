@@ -20,6 +20,7 @@
 #define HOSTS_MAX 16
 #define TIME_MIN_MS 100
 #define DAY_MS INT64_C(86400000)
+#define CLUSTER_FENCE_KEEP_MS 600000 /* lua/part_fence.lua knows this value */
 #define NOT_GIVEN (-1)
 
 static const hf__url_option options[] = {
@@ -32,7 +33,7 @@ static const hf__url_option options[] = {
     {"fair-wait", HF__AS_TIME(hf__redis_config, fair_wait_ms, TIME_MIN_MS, DAY_MS)},
     {"replicas", HF__AS_NUMBER(hf__redis_config, replicas, REPLICAS_MAX)},
     {"replicas-timeout", HF__AS_TIME(hf__redis_config, replicas_timeout_ms, TIME_MIN_MS, DAY_MS)},
-    {"forget-fences", HF__AS_FLAG(hf__redis_config, forgets_fences)},
+    {"accept-unsafe", HF__AS_FLAG(hf__redis_config, accepts_unsafe)},
     {"client-name connection-name", HF__AS_TEXT(hf__redis_config, client_name)},
     {"read-only", HF__IGNORED}, /* lets a client of a cluster read from replicas */
     {"addr", HF__REFUSED("names further servers; list them before the path, as in redis-cluster://host1,host2 or "
@@ -127,6 +128,11 @@ static int parse_location(hf__redis_config *config, const hf_url *url, hf_error 
         return hf__fail(err, HF_EINVALID, "write a redis URL like %s://localhost:" PORT "/0", url->scheme);
     config->cluster = strstr(url->scheme, "-cluster") != NULL;
     status = parse_hosts(config, url, err);
+    if (status == HF_OK && config->host_count > 1 && !config->cluster)
+        return hf__fail(err, HF_EINVALID,
+                        "a %s URL takes one host, because several servers could each grant the same lock; name one, or "
+                        "use redis-sentinel:// or redis-cluster:// to fail over, or redlock:// for independent servers",
+                        url->scheme);
     if (status == HF_OK && url->path != NULL && url->path[1] != '\0')
         status = parse_db(config, url->path + 1, err);
     if (status == HF_OK && config->cluster && config->db > 0)
@@ -239,17 +245,13 @@ static int read_options(hf__redis_config *config, const hf_url *url, hf_error *e
 
 static int fill_defaults(hf__redis_config *config, hf_error *err)
 {
-    if (config->replicas == NOT_GIVEN && config->replicas_timeout_ms != NOT_GIVEN)
-        return hf__fail(err, HF_EINVALID,
-                        "the option \"replicas-timeout\" of the redis URL needs \"replicas\" as well");
     config->db = MAX(config->db, 0);
-    config->replicas = MAX(config->replicas, 0);
-    if (config->replicas_timeout_ms == NOT_GIVEN)
-        config->replicas_timeout_ms = REPLICAS_TIMEOUT_MS;
-    if (config->forgets_fences &&
-        (config->cluster || config->fence_plain_counter || config->fence_keep_ms != HF__FENCE_KEEP_MS))
-        return hf__fail(err, HF_EINVALID,
-                        "forget-fences works neither in a cluster nor with fence-keep or fence=redisson; remove it");
+    if (config->fence_keep_ms == NOT_GIVEN) {
+        bool expires_early = config->cluster && !config->fence_plain_counter; /* no key there can cover all slots */
+
+        config->forgets_fences = !config->cluster && !config->fence_plain_counter;
+        config->fence_keep_ms = expires_early ? CLUSTER_FENCE_KEEP_MS : HF__FENCE_KEEP_MS;
+    }
     return inherit(&config->prefix, "", err);
 }
 
@@ -272,9 +274,9 @@ int hf__redis_config_read(hf__redis_config *config, const hf_url *url, const hf_
                                  .layout = HF__LAYOUT_REDISSON,
                                  .notifications = true,
                                  .fair_wait_ms = HF__FAIR_WAIT_MS,
-                                 .fence_keep_ms = HF__FENCE_KEEP_MS,
-                                 .replicas = NOT_GIVEN,
-                                 .replicas_timeout_ms = NOT_GIVEN,
+                                 .fence_keep_ms = NOT_GIVEN,
+                                 .replicas = HF__REPLICAS_REPORTED,
+                                 .replicas_timeout_ms = REPLICAS_TIMEOUT_MS,
                                  .server_timeout_ms = env->server_timeout_ms};
     status = read_all(config, url, env, err);
     if (status != HF_OK)

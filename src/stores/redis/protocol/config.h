@@ -2,13 +2,13 @@
 /*
  * The settings in a Redis URL: the server's address, the credentials and the layout of locks.
  *
- *      redis://[user[:password]@]host[:port][,host[:port]...][/db]
+ *      redis://[user[:password]@]host[:port][/db]
  *      redis+unix:///path/of/the/socket[?db=n]
  *      redis-sentinel://[user[:password]@]sentinel[:port][,sentinel[:port]...]/name-of-the-master[?db=n]
  *      redis-cluster://[user[:password]@]node[:port][,node[:port]...]
  *
- * Several hosts are alternative addresses of one master: the client uses the one that is not a replica. In a Sentinel
- * URL, the options for login and TLS are for the servers. With the prefix "sentinel-" they are for the Sentinels.
+ * In a Sentinel URL, the options for login and TLS are for the servers. With the prefix "sentinel-" they are for the
+ * Sentinels.
  *
  * A config is immutable once parsed, so any thread may read it. A password file may change: see base/url/password.h.
  */
@@ -28,6 +28,8 @@
 /* The scripts have the same defaults, so that the usual command needs no arguments for them. */
 #define HF__FAIR_WAIT_MS 5000
 #define HF__FENCE_KEEP_MS INT64_C(86400000)
+
+#define HF__REPLICAS_REPORTED (-1) /* wait for the replicas that the master reports */
 
 enum hf__redis_layout {
     HF__LAYOUT_REDISSON = 1, /* as the option counts */
@@ -54,15 +56,17 @@ struct hf__redis_config {
     hf__tls_config tls;
     char          *client_name; /* for CLIENT SETNAME; never NULL */
 
+    bool accepts_unsafe; /* ?accept-unsafe: see net/unsafe.h */
+
     /* Lock options. */
     int     layout;              /* enum hf__redis_layout */
     char   *prefix;              /* prepended to each key; "" by default, never NULL */
     bool    fence_plain_counter; /* ?fence=redisson: INCR from 1, kept for ever */
     bool    notifications;       /* false: ?news=no, waiters poll */
     int64_t fair_wait_ms;        /* ?fair-wait: how long a dead waiter can block a fair queue; default 5 s */
-    int64_t fence_keep_ms;       /* how long a fence outlives its last use; default one day */
-    bool    forgets_fences;      /* ?forget-fences: see lua/part_forget_fences.lua */
-    int     replicas;            /* ?replicas: how many must confirm a grant */
+    int64_t fence_keep_ms;       /* how long a fence outlives its last use, at most */
+    bool    forgets_fences;      /* see lua/part_forget_fences.lua */
+    int     replicas;            /* ?replicas: how many must confirm a grant, or HF__REPLICAS_REPORTED */
     int64_t replicas_timeout_ms; /* the time that they have for it; default 1 s */
 
     int64_t server_timeout_ms;

@@ -114,3 +114,13 @@ bool hf__reply_is_noscript(const redisReply *reply)
         return strcasestr(reply->str, "EVALSHA") != NULL;
     return is_error(reply, "NOSCRIPT");
 }
+
+int hf__reply_replicas(const redisReply *reply)
+{
+    static const char prefix[] = "RECOUNT ";
+
+    if (reply == NULL || reply->type != REDIS_REPLY_ERROR || strncmp(reply->str, prefix, strlen(prefix)) != 0)
+        return -1;
+    long count = strtol(reply->str + strlen(prefix), NULL, 10);
+    return count >= 0 && count <= INT16_MAX ? (int)count : -1;
+}

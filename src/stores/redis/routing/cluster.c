@@ -28,6 +28,7 @@
 #define REDIRECTS_MAX 250
 #define PAUSE_MS 15
 #define DOWN_PAUSE_MS 50
+#define PING_GRACE_MS 500
 #define REFRESH_INTERVAL_MS 200 /* minimum pause between topology refreshes */
 #define BURST_PAUSE_MS 3000     /* a refresh after this pause begins a new burst */
 #define ROTATE_EVERY_MAX 16
@@ -44,6 +45,8 @@ typedef struct hf__peer {
     hf__command    ping;
     char           ping_text[HF__RESP_SHORT];
     char           key[HF__PEER_KEY];
+
+    const hf__redis_config *config;
 } hf__peer;
 
 struct hf__cluster {
@@ -92,6 +95,7 @@ static hf__peer *peer_new(hf__cluster *cluster, const char *key, const hf__host_
         free(peer);
         return NULL;
     }
+    peer->config = cluster->base.config;
     peer->node.endpoint.on_stale = on_stale;
     peer->node.endpoint.arg = cluster;
     if (hf__node_open(&peer->node, cluster->base.config, cluster->base.env, cluster->loop, 0, &err) != HF_OK) {
@@ -306,12 +310,38 @@ static bool apply_topology(hf__cluster *cluster, const hf__slots *topology)
 
 /* ---- new and retired nodes ---- */
 
-static void ping_done(hf__command *command, redisReply *reply, const hf_error *err)
+static void send_ping(hf__peer *peer, hf__multiplexer *mux,
+                      void (*done)(hf__command *command, redisReply *reply, const hf_error *err))
+{
+    peer->ping = (hf__command){.text = peer->ping_text,
+                               .len = hf__resp_short(peer->ping_text, HF__WORDS("PING")),
+                               .deadline_us = hf__after_ms(hf__now_us(), peer->config->server_timeout_ms),
+                               .patient = true,
+                               .done = done,
+                               .owner = peer};
+    hf__multiplexer_submit(mux, &peer->ping, false);
+}
+
+static void last_ping_done(hf__command *command, redisReply *reply, const hf_error *err)
 {
     (void)err;
     if (reply != NULL)
         freeReplyObject(reply);
     atomic_fetch_sub(&((hf__peer *)command->owner)->refs, 1);
+}
+
+/* The handshake has shown whether the master has replicas. */
+static void first_ping_done(hf__command *command, redisReply *reply, const hf_error *err)
+{
+    hf__peer        *peer = command->owner;
+    hf__multiplexer *wait_mux = reply != NULL ? hf__node_first_wait_mux(&peer->node, peer->config) : NULL;
+
+    if (wait_mux == NULL) {
+        last_ping_done(command, reply, err);
+        return;
+    }
+    freeReplyObject(reply);
+    send_ping(peer, wait_mux, last_ping_done);
 }
 
 /* Connects to each new master and learns its clock before a lock needs it. */
@@ -330,14 +360,7 @@ static void ping_new_peers(hf__cluster *cluster)
         pthread_mutex_unlock(&cluster->mutex);
         if (peer == NULL)
             break;
-        hf__wait_pool_connect(peer->node.wait_pool);
-        peer->ping = (hf__command){.text = peer->ping_text,
-                                   .len = hf__resp_short(peer->ping_text, HF__WORDS("PING")),
-                                   .deadline_us = hf__after_ms(hf__now_us(), cluster->base.config->server_timeout_ms),
-                                   .patient = true,
-                                   .done = ping_done,
-                                   .owner = peer};
-        hf__multiplexer_submit(peer->node.mux, &peer->ping, false);
+        send_ping(peer, peer->node.mux, first_ping_done);
     } while (true);
 }
 
@@ -353,14 +376,37 @@ static bool is_pinging(hf__cluster *cluster)
     return any;
 }
 
-/* Far from the nodes, the first acquire has no time to connect. A silent node delays opening only by the round trips
- * that a healthy one would need. */
+static bool has_replicas(hf__cluster *cluster)
+{
+    bool any = false;
+
+    pthread_mutex_lock(&cluster->mutex);
+    for (hf__peer *peer = cluster->peers; peer != NULL; peer = peer->hh.next)
+        any = any || hf__node_replicas(&peer->node, peer->config) > 0;
+    pthread_mutex_unlock(&cluster->mutex);
+    return any;
+}
+
+/* The handshakes show which masters are unsafe, and far from them the first acquire has no time to connect. A silent
+ * node delays opening only a little longer than a healthy one would need. */
 static void await_pings(hf__cluster *cluster)
 {
-    int64_t until_us = hf__now_us() + HF__OPENING_TRIPS * hf__multiplexer_round_trip_us(cluster->refresh.mux);
+    int64_t trips_us = HF__OPENING_TRIPS * hf__multiplexer_round_trip_us(cluster->refresh.mux);
+    int64_t until_us = hf__after_ms(hf__now_us() + trips_us, PING_GRACE_MS);
 
-    while (hf__after_ms(hf__now_us(), PAUSE_MS) < until_us && is_pinging(cluster))
-        hf__socket_wait(-1, 0, hf__after_ms(hf__now_us(), PAUSE_MS));
+    while (hf__now_us() < until_us + (has_replicas(cluster) ? trips_us : 0) && is_pinging(cluster))
+        hf__socket_wait(-1, 0, hf__after_ms(hf__now_us(), 1));
+}
+
+static int refuse_unsafe_nodes(hf__cluster *cluster, hf_error *err)
+{
+    int status = hf__multiplexer_refuse_if_unsafe(cluster->refresh.mux, err);
+
+    pthread_mutex_lock(&cluster->mutex);
+    for (hf__peer *peer = cluster->peers; peer != NULL && status == HF_OK; peer = peer->hh.next)
+        status = hf__multiplexer_refuse_if_unsafe(peer->node.mux, err);
+    pthread_mutex_unlock(&cluster->mutex);
+    return status;
 }
 
 static bool is_unused(const hf__peer *peer, int64_t now_us)
@@ -467,26 +513,14 @@ static int64_t retry_delay_ms(hf__routed_command *routed, const redisReply *repl
     return DOWN_PAUSE_MS + pause_ms;
 }
 
-static void cluster_learn(hf__routed_command *routed, const redisReply *reply)
-{
-    hf__cluster *cluster = hf__cluster_of(routed->router);
-    hf__redirect redirect = hf__redirect_read(reply);
-    hf__node *node = redirect.type == HF__REDIRECT_MOVED ? hf__cluster_follow(cluster, &redirect, routed->node) : NULL;
-
-    if (node != NULL)
-        hf__cluster_unref(node);
-    if (redirect.type == HF__REDIRECT_DOWN)
-        set_stale(cluster);
-}
-
-static bool cluster_retry(hf__routed_command *routed, redisReply *reply, const hf_error *err, bool lost)
+static bool cluster_retry(hf__routed_command *routed, redisReply *reply, const hf_error *err, bool at_once)
 {
     hf__cluster *cluster = hf__cluster_of(routed->router);
     int64_t      pause_ms, now_us;
 
     if (routed->redirects == REDIRECTS_MAX || atomic_load(&cluster->closing))
         return false;
-    pause_ms = lost ? 0 : retry_delay_ms(routed, reply, err); /* a repeat goes to the slot's current owner */
+    pause_ms = at_once ? 0 : retry_delay_ms(routed, reply, err); /* a repeat goes to the slot's current owner */
     now_us = hf__now_us();
     routed->retry_us = pause_ms > 0 ? hf__after_ms(now_us, pause_ms) : now_us;
     if (pause_ms < 0 || routed->retry_us >= routed->command.deadline_us)
@@ -719,7 +753,6 @@ static const hf__router_ops cluster_ops = {
     .exit = cluster_exit,
     .retry = cluster_retry,
     .resume = cluster_resume,
-    .learn = cluster_learn,
     .error = cluster_error,
     .watch = cluster_watch,
     .unwatch = cluster_unwatch,
@@ -754,6 +787,9 @@ int hf__cluster_open(hf__router **result, const hf__redis_config *config, const 
     if (status == HF_OK) {
         ping_new_peers(cluster);
         await_pings(cluster);
+        status = refuse_unsafe_nodes(cluster, err);
+    }
+    if (status == HF_OK) {
         *result = &cluster->base;
         return HF_OK;
     }

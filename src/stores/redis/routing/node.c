@@ -19,10 +19,8 @@ int hf__node_open(hf__node *node, const hf__redis_config *config, const hf_store
     bool idle = deadline_us == 0 || node->endpoint.describe_outage != NULL;
     int  status = HF_OK;
 
-    if (config->replicas > 0)
+    if (config->replicas != 0)
         status = hf__wait_pool_open(&node->wait_pool, config, &node->endpoint, env, loop, err);
-    if (deadline_us != 0)
-        hf__wait_pool_connect(node->wait_pool);
     if (status == HF_OK && idle)
         status = hf__multiplexer_new_lazy(&node->mux, config, &node->endpoint, env, loop, err);
     else if (status == HF_OK)
@@ -32,6 +30,21 @@ int hf__node_open(hf__node *node, const hf__redis_config *config, const hf_store
     if (status != HF_OK)
         hf__node_finish(node);
     return status;
+}
+
+int hf__node_replicas(const hf__node *node, const hf__redis_config *config)
+{
+    return config->replicas == HF__REPLICAS_REPORTED ? atomic_load(&node->endpoint.replicas) : config->replicas;
+}
+
+/* The entry does not count as busy, or the first acquire would open a second connection. */
+hf__multiplexer *hf__node_first_wait_mux(hf__node *node, const hf__redis_config *config)
+{
+    hf__multiplexer *mux = hf__node_replicas(node, config) > 0 ? hf__wait_pool_get(node->wait_pool) : NULL;
+
+    if (mux != NULL)
+        hf__wait_pool_put(node->wait_pool, mux);
+    return mux;
 }
 
 /* An unconfirmed grant is released through the main multiplexer, and then returns its pool entry. The pool therefore

@@ -24,7 +24,7 @@ typedef struct hf__node {
     hf__listener    *listener;
     hf__pace         pace;
 
-    struct hf__wait_pool *wait_pool; /* NULL without ?replicas= */
+    struct hf__wait_pool *wait_pool; /* NULL with ?replicas=0 */
 } hf__node;
 
 /* The caller may set the endpoint's callbacks between init and open. hf__node_open() connects, as
@@ -33,6 +33,13 @@ typedef struct hf__node {
 int hf__node_init(hf__node *node, const hf__host_port *hosts, size_t count, hf_error *err);
 int hf__node_open(hf__node *node, const hf__redis_config *config, const hf_store_env *env, hf__event_loop *loop,
                   int64_t deadline_us, hf_error *err);
+
+/* How many replicas must confirm a grant, as far as the client knows. */
+int hf__node_replicas(const hf__node *node, const hf__redis_config *config);
+
+/* The multiplexer that the first confirmed grant will use, or NULL if no replica must confirm. The routers connect it
+ * in advance, because far from the server an acquire has no time for that. */
+hf__multiplexer *hf__node_first_wait_mux(hf__node *node, const hf__redis_config *config);
 
 /* Shutdown completes pending commands and makes new ones fail. If completions may use other nodes, shut all nodes
  * down before finishing any. Nothing is posted after hf__node_finish(). Both accept a node that was never opened. */

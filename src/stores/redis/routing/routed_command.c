@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 
+#include "base/error.h"
 #include "base/time/clock.h"
 #include "stores/redis/protocol/resp.h"
 
@@ -36,11 +37,24 @@ static hf__command *asking_new(int64_t deadline_us)
     return &asking->command;
 }
 
+static void fail_unsent(hf__command *const *commands, size_t count)
+{
+    hf_error err;
+
+    hf__fail(&err, HF_EEXHAUSTED, "out of memory for a connection, or the client is being closed");
+    for (size_t i = 0; i < count; i++) {
+        commands[i]->maybe_sent = false;
+        commands[i]->done(commands[i], NULL, &err);
+    }
+}
+
 void hf__routed_send(hf__routed_command *routed, hf__command *before, bool driven)
 {
-    hf__command          *list[3], *asking = routed->asking ? asking_new(routed->command.deadline_us) : NULL;
+    hf__command          *list[4], *after = NULL;
+    hf__command          *asking = routed->asking ? asking_new(routed->command.deadline_us) : NULL;
     const hf__router_ops *ops = routed->router->ops;
     hf__node             *node = routed->node;
+    hf__multiplexer      *mux = routed->prepare != NULL ? routed->prepare(routed, &after) : node->mux;
     size_t                count = 0;
 
     ops->ref(node);
@@ -49,8 +63,15 @@ void hf__routed_send(hf__routed_command *routed, hf__command *before, bool drive
     if (asking != NULL)
         list[count++] = asking;
     list[count++] = &routed->command;
-    hf__multiplexer_submit_all(node->mux, list, count, driven); /* `routed` and its reference may be gone now */
-    ops->unref(node);
+    if (after != NULL)
+        list[count++] = after;
+    if (driven)
+        routed->driven_mux = mux != NULL ? mux : node->mux;
+    if (mux != NULL)
+        hf__multiplexer_submit_all(mux, list, count, driven);
+    else
+        fail_unsent(list, count);
+    ops->unref(node); /* `routed` and its reference may be gone by now */
 }
 
 void hf__routed_init(hf__routed_command *routed, hf__router *router, const char *name, size_t name_len)
@@ -85,4 +106,9 @@ static bool count_repeat(hf__routed_command *routed, const redisReply *reply, co
 bool hf__routed_retry(hf__routed_command *routed, redisReply *reply, const hf_error *err)
 {
     return routed->router->ops->retry(routed, reply, err, count_repeat(routed, reply, err));
+}
+
+bool hf__routed_resend(hf__routed_command *routed)
+{
+    return routed->router->ops->retry(routed, NULL, NULL, true);
 }

@@ -28,6 +28,11 @@ struct hf__routed_command {
     /* Rebuilds the command for a new node. NULL if the command is the same for all nodes. */
     void (*compose)(hf__routed_command *routed);
 
+    /* Called before each sending, unless it is NULL. Returns the multiplexer to use, or NULL if there is none. It may
+     * set a command that follows in the same write. */
+    hf__multiplexer *(*prepare)(hf__routed_command *routed, hf__command **after);
+    hf__multiplexer *driven_mux; /* where the latest driven sending went */
+
     /* Retries and redirections. */
     hf__routed_command *next;
     hf__node           *to;       /* the next target; NULL: the slot's owner at that time */
@@ -42,7 +47,7 @@ struct hf__routed_command {
 };
 
 /* Finds the node for the lock's key, and holds a reference until hf__routed_finish(). `routed` must be zeroed,
- * except for `command`, `compose` and `driven`. */
+ * except for `command`, `compose`, `prepare` and `driven`. */
 void hf__routed_init(hf__routed_command *routed, hf__router *router, const char *name, size_t name_len);
 void hf__routed_finish(hf__routed_command *routed);
 
@@ -52,5 +57,8 @@ void hf__routed_send(hf__routed_command *routed, hf__command *before, bool drive
 
 /* Call from done(). Returns true, and frees `reply`, if the command will be sent again. */
 bool hf__routed_retry(hf__routed_command *routed, redisReply *reply, const hf_error *err);
+
+/* Call from done(), if the server has not run the command. Returns true if it will be sent again. */
+bool hf__routed_resend(hf__routed_command *routed);
 
 #endif

@@ -23,14 +23,11 @@ typedef struct hf__router_ops {
     void (*enter)(hf__router *router);
     void (*exit)(hf__router *router);
 
-    /* Implements hf__routed_retry(). `lost`: the connection broke before the reply, and a repeat is allowed. */
-    bool (*retry)(hf__routed_command *routed, redisReply *reply, const hf_error *err, bool lost);
+    /* Implements hf__routed_retry(). `at_once`: the command is to be sent again, whatever the reply. */
+    bool (*retry)(hf__routed_command *routed, redisReply *reply, const hf_error *err, bool at_once);
 
     /* The driver calls this when routed->finished is set. Returns true if the command was sent again. */
     bool (*resume)(hf__routed_command *routed);
-
-    /* Updates the routing table from the reply to a command that cannot be retried. */
-    void (*learn)(hf__routed_command *routed, const redisReply *reply);
 
     /* Translates an error reply that arrived on `mux` into a status and a message. */
     int (*error)(hf__multiplexer *mux, const redisReply *reply, hf_error *err);

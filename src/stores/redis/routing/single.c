@@ -32,23 +32,18 @@ static void ignore_driver(hf__router *router)
     (void)router;
 }
 
-static bool single_retry(hf__routed_command *routed, redisReply *reply, const hf_error *err, bool lost)
+static bool single_retry(hf__routed_command *routed, redisReply *reply, const hf_error *err, bool at_once)
 {
     (void)reply, (void)err;
-    if (lost)
+    if (at_once)
         hf__routed_send(routed, NULL, false);
-    return lost;
+    return at_once;
 }
 
 static bool single_resume(hf__routed_command *routed)
 {
     (void)routed;
     return false;
-}
-
-static void single_learn(hf__routed_command *routed, const redisReply *reply)
-{
-    (void)routed, (void)reply;
 }
 
 static void single_watch(hf__router *router, const hf_claim *claim, bool dozes)
@@ -91,7 +86,6 @@ static const hf__router_ops single_ops = {
     .exit = ignore_driver,
     .retry = single_retry,
     .resume = single_resume,
-    .learn = single_learn,
     .error = hf__reply_error,
     .watch = single_watch,
     .unwatch = single_unwatch,
@@ -113,22 +107,45 @@ static void on_failover(void *arg, const hf_error *cause)
     hf__client_info_invalidate(single->client_info);
 }
 
-/* Starts to follow failovers, and checks with a PING that the current master is reachable. */
-static int follow_master(hf__single *single, hf_error *err)
+static int ping(const hf__single *single, hf__multiplexer *mux, hf_error *err)
 {
     int64_t     deadline_us = hf__after_ms(hf__now_us(), single->base.config->server_timeout_ms);
-    char        ping[HF__RESP_SHORT];
-    redisReply *reply;
+    char        text[HF__RESP_SHORT];
     hf_error    cause;
+    redisReply *reply = hf__multiplexer_call(mux, text, hf__resp_short(text, HF__WORDS("PING")), deadline_us, &cause);
 
-    hf__sentinel_follow(single->sentinel, on_failover, single);
-    reply = hf__multiplexer_call(single->node.mux, ping, hf__resp_short(ping, HF__WORDS("PING")), deadline_us, &cause);
+    if (reply == NULL)
+        return hf__fail(err, cause.status, "%s", cause.text);
     freeReplyObject(reply);
-    if (reply != NULL)
-        return HF_OK;
-    hf__sentinel_stop(single->sentinel);
-    hf__node_finish(&single->node);
-    return hf__fail(err, cause.status, "%s", cause.text);
+    return HF_OK;
+}
+
+/* Starts to follow failovers, and checks that the current master is reachable and safe. */
+static int check_master(hf__single *single, hf_error *err)
+{
+    int status = HF_OK;
+
+    if (single->sentinel != NULL) {
+        hf__sentinel_follow(single->sentinel, on_failover, single);
+        status = ping(single, single->node.mux, err);
+    }
+    return status == HF_OK ? hf__multiplexer_refuse_if_unsafe(single->node.mux, err) : status;
+}
+
+/* Finishes the node if its server cannot be used. */
+static int begin_to_use(hf__single *single, hf_error *err)
+{
+    int status = check_master(single, err);
+
+    if (status != HF_OK) {
+        hf__sentinel_stop(single->sentinel);
+        hf__node_finish(&single->node);
+        return status;
+    }
+    hf__multiplexer *wait_mux = hf__node_first_wait_mux(&single->node, single->base.config);
+    if (wait_mux != NULL)
+        ping(single, wait_mux, NULL);
+    return HF_OK;
 }
 
 int hf__single_open(hf__single *single, const hf__redis_config *config, const hf_store_env *env, hf__event_loop *loop,
@@ -148,8 +165,8 @@ int hf__single_open(hf__single *single, const hf__redis_config *config, const hf
         return status;
     }
     status = hf__node_open(&single->node, config, env, loop, deadline_us, err);
-    if (status == HF_OK && single->sentinel != NULL)
-        status = follow_master(single, err);
+    if (status == HF_OK)
+        status = begin_to_use(single, err);
     if (status != HF_OK) {
         hf__sentinel_stop(single->sentinel);
         hf__sentinel_free(single->sentinel);

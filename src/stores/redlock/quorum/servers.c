@@ -139,7 +139,10 @@ static void evaluate(hf__server *server, uint64_t generation)
     if (info.uptime_s > 0) /* a difference of whole seconds, which is up to a second too high */
         info.uptime_s--;
     server->started_us = info.run_id[0] != '\0' ? now_us - info.uptime_s * HF_US_PER_S : HF_NEVER_US;
-    if (store->durable)
+    server->is_unsafe = hf__multiplexer_refuse_if_unsafe(hf__redlock_server_mux(server->redis), NULL) != HF_OK;
+    if (server->is_unsafe)
+        atomic_store(&server->votes_from_us, HF_NEVER_US);
+    else if (store->durable)
         atomic_store(&server->votes_from_us, 0);
     else if (server->started_us == HF_NEVER_US)
         atomic_store(&server->votes_from_us, HF_NEVER_US);
@@ -157,6 +160,8 @@ static void explain_no_vote(const hf__server *server, int64_t now_us, char *reas
 
     if (server->is_duplicate)
         snprintf(reason, size, "is the same server as %.60s", find_duplicate(server)->label);
+    else if (server->is_unsafe)
+        snprintf(reason, size, "may evict locks or is one of several masters, so it cannot vote");
     else if (votes_us == HF_NEVER_US)
         snprintf(reason, size, "does not report its uptime (INFO), so it cannot vote");
     else
@@ -296,6 +301,16 @@ static int check_duplicates(hf__redlock *store, hf_error *err)
     return HF_OK;
 }
 
+/* A server that answers only later gets no vote if it is unsafe. */
+static int refuse_unsafe_servers(hf__redlock *store, hf_error *err)
+{
+    int status = HF_OK;
+
+    for (size_t i = 0; i < store->count && status == HF_OK; i++)
+        status = hf__multiplexer_refuse_if_unsafe(hf__redlock_server_mux(store->servers[i].redis), err);
+    return status;
+}
+
 /* Waits for a majority, and then about as long again for the other servers. Each PING has its own deadline. The caller
  * holds the startup's mutex. */
 static void await_majority(hf__redlock *store, startup *s)
@@ -340,6 +355,8 @@ int hf__servers_connect(hf__redlock *store, hf_error *err)
     status = s->replied >= store->majority ? HF_OK : fail_no_quorum(store, s, err);
     store->startup = s; /* kept until close, because some pings may still be pending */
     pthread_mutex_unlock(&s->mutex);
+    if (status == HF_OK)
+        status = refuse_unsafe_servers(store, err);
     return status == HF_OK ? check_duplicates(store, err) : status;
 }
 

@@ -67,6 +67,7 @@ typedef struct hf__server {
     atomic_bool           is_duplicate;    /* an earlier entry is the same server */
     uint64_t              generation;
     bool                  evaluated;
+    bool                  is_unsafe; /* see redis/net/unsafe.h */
     char                  run_id[48];
     int64_t               started_us; /* upper bound of the server's start time */
 

@@ -59,20 +59,18 @@ static int severity_if_it_says(const char *command, const char *text)
     return severity;
 }
 
-static void a_server_with_several_writers_is_reported(void **state)
+static void upstash_gets_a_note(void **state)
 {
     static const char info[] = "*1\r\n$4\r\nINFO\r\n";
 
     (void)state;
-    assert_int_equal(severity_if_it_says("\r\ncrdt\r\n", "# CRDT Context\r\ncrdt_config_version:1\r\n"), HF_DANGER);
-    assert_int_equal(severity_if_it_says(info, "# Replication\r\nrole:active-replica\r\n"), HF_DANGER);
     assert_int_equal(severity_if_it_says(info, "# Server\r\nupstash_version:1.13.3\r\n"), HF_NOTABLE);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {fixture_test(scripts_that_may_not_call_time_grant_nothing),
-                                       fixture_test(a_server_with_several_writers_is_reported)};
+                                       fixture_test(upstash_gets_a_note)};
 
     return cmocka_run_group_tests(tests, fixture_start, fixture_stop);
 }

@@ -83,13 +83,11 @@ static void start_cluster(const char *const *args, int ports[SERVERS])
     }
 }
 
-/* A single server gets three addresses. */
 static void start_standalone(const char *const *args, int ports[SERVERS])
 {
-    for (int i = 0; i < SERVERS; i++) {
-        if (i == 0 || layout_is("redlock"))
-            servers[server_count++] = redis_start(&(redis_setup){.password = PASSWORD, .tls = true, .args = args});
-        ports[i] = proxy_for(redis_tls_port(servers[server_count - 1]));
+    for (int i = 0; i < (layout_is("redlock") ? SERVERS : 1); i++) {
+        servers[server_count++] = redis_start(&(redis_setup){.password = PASSWORD, .tls = true, .args = args});
+        ports[i] = proxy_for(redis_tls_port(servers[i]));
     }
 }
 
@@ -100,7 +98,8 @@ static int start(void **state)
         "--tls-cert-file", cert, "--tls-key-file", key, "--tls-auth-clients", "no", "--requirepass", PASSWORD, NULL};
     const char *scheme = layout_is("redlock") ? "redlock" : "rediss";
     const char *rest = layout_is("redlock") ? "?tls=yes&durable=yes&" : "?";
-    int         ports[SERVERS];
+    int         ports[SERVERS] = {0};
+    char        others[64] = "";
 
     (void)state;
     assert_non_null(getcwd(here, sizeof here));
@@ -117,8 +116,10 @@ static int start(void **state)
     } else {
         start_standalone(args, ports);
     }
-    snprintf(url, sizeof url, "%s://:" PASSWORD "@127.0.0.1:%d,127.0.0.1:%d,127.0.0.1:%d%sca=%s", scheme, ports[0],
-             ports[1], ports[2], rest, certs_path("ca.pem"));
+    if (strcmp(scheme, "rediss") != 0)
+        snprintf(others, sizeof others, ",127.0.0.1:%d,127.0.0.1:%d", ports[1], ports[2]);
+    snprintf(url, sizeof url, "%s://:" PASSWORD "@127.0.0.1:%d%s%sca=%s", scheme, ports[0], others, rest,
+             certs_path("ca.pem"));
     return 0;
 }
 

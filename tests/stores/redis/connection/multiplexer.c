@@ -272,7 +272,8 @@ static void dead_hosts_are_skipped(void **state)
     int     dead = fixture_dead_port();
 
     (void)state;
-    snprintf(url, sizeof url, "redis://127.0.0.1:%d,[::1]:%d,localhost:%d", dead, dead, redis_port(fixture_server));
+    snprintf(url, sizeof url, "redis-cluster://127.0.0.1:%d,[::1]:%d,localhost:%d", dead, dead,
+             redis_port(fixture_server));
     fixture_open(&f, url);
     assert_true(fixture_echo(&f, PATIENCE_MS));
     fixture_close(&f);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Measures how often a lock survives when its master is killed right after the grant, with and without ?replicas=1.
+ * Measures how often a lock survives when its master is killed right after the grant, by default and with ?replicas=0.
  *
  *     survival [--rounds N] [--delay MS]
  *
@@ -114,10 +114,9 @@ int main(int argc, char **argv)
     }
     topology servers;
     topology_start(&servers, "sentinel");
-    series with = {
-        .what = "replicas=1, replicas late", .query = "?replicas=1&replicas-timeout=10s", .delay_ms = delay_ms};
-    series without = {.what = "no confirmation, replicas late", .query = "", .delay_ms = delay_ms};
-    series plain = {.what = "no confirmation, loopback alone", .query = ""};
+    series with = {.what = "confirmed, replicas late", .query = "?replicas-timeout=10s", .delay_ms = delay_ms};
+    series without = {.what = "no confirmation, replicas late", .query = "?replicas=0", .delay_ms = delay_ms};
+    series plain = {.what = "no confirmation, loopback alone", .query = "?replicas=0"};
     printf("a master killed at once after the grant; replicas late by %lld ms\n", (long long)delay_ms);
     series_run(&servers, &with, rounds);
     series_run(&servers, &without, rounds);

@@ -326,15 +326,16 @@ static void forgotten_fences_rise_after_a_step_back(void **state)
 {
     (void)state;
     for (int plain = 0; plain < 2; plain++) {
-        hf_client *client = open_as("", plain ? "?layout=plain&forget-fences=yes" : "?forget-fences=yes");
-        hf_client *keeping = open_as("", plain ? "?layout=plain" : "");
+        hf_client *client = open_as("", plain ? "?layout=plain" : "");
+        hf_client *keeping = open_as("", plain ? "?layout=plain&fence-keep=1d" : "?fence-keep=1d");
         hf_lock   *held = must_mutex(client, "held", NULL), *tagged = must_mutex(client, "{also}held", NULL);
         int64_t    first = fence_of(client, KIND_MUTEX, 0), second = fence_of(client, KIND_MUTEX, 1);
 
         must_acquire(held, SOON_MS);
         must_acquire(tagged, SOON_MS);
-        use_names(client, plain ? 1 : KIND_SEMAPHORE, 2, 1000);
-        assert_in_range(count_keys("*{order:*"), 490, 560);
+        use_names(client, plain ? 1 : KIND_COUNT, 2, 1000);
+        assert_in_range(count_keys("*:{order:*") - count_keys("holdfast_holders:*"), 490, 560);
+        assert_int_equal(count_keys("*order:??") + count_keys("*order:??}*"), 0); /* also those of semaphores */
         assert_int_equal(count_keys("*{order:[01]}"), 0);
         assert_int_equal(count_keys("*:{*held*"), 2);
         step_s(-HOUR_S);
@@ -350,41 +351,23 @@ static void forgotten_fences_rise_after_a_step_back(void **state)
     }
 }
 
-static void a_narrow_acl_keeps_the_day_and_reads_the_floor(void **state)
+static void a_narrow_acl_keeps_ten_minutes_and_reads_the_floor(void **state)
 {
     (void)state;
     redis_do(server, "ACL SETUSER app on >secret allchannels +@all ~app:* ~*:{app:* ~{app:* ~holdfast_client:*");
-    hf_client *wide = open_as("", "?prefix=app:&forget-fences=yes");
-    hf_client *narrow = open_as("app:secret@", "?prefix=app:&forget-fences=yes");
+    hf_client *wide = open_as("", "?prefix=app:");
+    hf_client *narrow = open_as("app:secret@", "?prefix=app:");
     int64_t    first = fence_of(wide, KIND_MUTEX, 0);
 
     use_names(narrow, 1, 1000, 1600);
     use_names(wide, 1, 1, 600);
     assert_int_equal(count_keys("*{app:order:1???}"), 600);
+    assert_in_range(redis_pttl(server, "redisson_lock_token:{app:order:1000}"), 1, 600000);
     assert_int_equal(count_keys("*{app:order:0}"), 0);
     step_s(-HOUR_S);
     assert_true(fence_of(narrow, KIND_MUTEX, 0) > first);
     must_close(wide);
     must_close(narrow);
-}
-
-static bool note_advice(const hf_finding *finding, void *arg)
-{
-    *(int *)arg += strstr(finding->text, "take 0.3 MB") != NULL && strstr(finding->text, "forget-fences") != NULL;
-    return true;
-}
-
-static void doctor_reports_the_memory_of_kept_fences(void **state)
-{
-    hf_client *client = open_as("", "");
-    int        seen = 0;
-
-    (void)state;
-    use_names(client, 1, 0, 2100);
-    assert_int_equal(count_keys("*{order:*"), 2100);
-    assert_status(HF_OK, hf_check(client, note_advice, &seen, NULL));
-    assert_int_equal(seen, 1);
-    must_close(client);
 }
 
 int main(int argc, char **argv)
@@ -400,8 +383,7 @@ int main(int argc, char **argv)
         cmocka_unit_test_setup(doctor_reports_the_clock_offset, flush),
         cmocka_unit_test_setup(a_delayed_waiter_does_not_enter_beside_a_holder_after_a_step, flush),
         cmocka_unit_test_setup(forgotten_fences_rise_after_a_step_back, flush),
-        cmocka_unit_test_setup(a_narrow_acl_keeps_the_day_and_reads_the_floor, flush),
-        cmocka_unit_test_setup(doctor_reports_the_memory_of_kept_fences, flush),
+        cmocka_unit_test_setup(a_narrow_acl_keeps_ten_minutes_and_reads_the_floor, flush),
     };
 
     if (argc != 2) {

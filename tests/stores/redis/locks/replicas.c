@@ -25,13 +25,15 @@ static int start_servers(void **state)
 {
     const char *args[] = {"--repl-diskless-sync-delay", "0", NULL};
     char        port[16];
+    static char url[64];
 
     (void)state;
     master = redis_start(&(redis_setup){.args = args});
     replica = redis_start(&(redis_setup){.args = args});
     snprintf(port, sizeof(port), "%d", redis_port(master));
     redis_do(replica, "REPLICAOF 127.0.0.1 %s", port);
-    store_begin(redis_url(master)); /* must_open() needs no confirmation */
+    snprintf(url, sizeof(url), "%s?replicas=0", redis_url(master));
+    store_begin(url); /* must_open() needs no confirmation */
     return 0;
 }
 

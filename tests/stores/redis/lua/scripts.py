@@ -183,11 +183,11 @@ def attempt_once(conn, kind, owner):
 
 
 def release_once(conn, kind, owner, outcome="done"):
-    return release(Nesting(conn, "release_once", [MARK], [DIGEST, 1, DAY_MS, INFO, "result", outcome]), kind, owner)
+    return release(Nesting(conn, "release_once", [MARK], [DIGEST, 1, DAY_MS, INFO, "result", outcome, ""]), kind, owner)
 
 
 def detach(conn, kind, owner):
-    return renew(Nesting(conn, "detach", [], [INFO, 1]), kind, owner)
+    return renew(Nesting(conn, "detach", [], [INFO, 1, ""]), kind, owner)
 
 
 # Each step: the calls that prepare the state, the call under test, and its options. ONLY limits steps to some kinds.

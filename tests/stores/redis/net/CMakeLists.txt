@@ -8,3 +8,4 @@ hf_test(NAME faults-redis-acl SOURCES acl.c LIBS test_redis_fixture TIMEOUT 240
 if(TARGET test_lib-netbox)
   hf_test(NAME faults-redis-firewall SOURCES firewall.c LIBS test_redis_fixture TIMEOUT 120)
 endif()
+hf_test(NAME faults-redis-unsafe SOURCES unsafe.c LIBS test_redis_fixture TIMEOUT 180)

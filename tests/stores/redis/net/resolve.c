@@ -158,7 +158,7 @@ static void every_address_is_tried(void **state)
     char    address[400];
 
     (void)state;
-    fixture_open(&f, "redis://gone.test,several.test");
+    fixture_open(&f, "redis-cluster://gone.test,several.test");
     assert_int_equal(server_number(&f), 1);
     assert_string_equal(hf__multiplexer_address(f.mux, address, sizeof address), "several.test:6379 (127.0.0.1)");
     fixture_close(&f);

@@ -102,54 +102,6 @@ static void client_name_appears_in_the_client_list(void **state)
     must_close(client);
 }
 
-/* The client drops its connection to the demoted server instead of retrying there. */
-static void a_demoted_server_is_left_for_the_next_host(void **state)
-{
-    redis_server *other = redis_start(NULL);
-    char          url[200];
-
-    (void)state;
-    snprintf(url, sizeof(url), "redis://%s,%s", redis_upstream(server), redis_upstream(other));
-    hf_client *client = must_connect(url, 2 * TIMEOUT_MS, 0);
-    hf_lock   *lock = must_mutex(client, "failover", NULL);
-    must_acquire(lock, 1000);
-    must_release(lock);
-    assert_int_equal(scripts_run(other), 0);
-    redis_do(server, "REPLICAOF 127.0.0.1 %d", redis_port(other));
-    int64_t from = now_ms();
-    must_acquire(lock, 5000);
-    assert_true(now_ms() - from < 4000);
-    assert_int_equal(redis_int(other, "EXISTS failover"), 1);
-    must_release(lock);
-    for (int i = 0; i < 20; i++) {
-        must_acquire(lock, 1000);
-        must_release(lock);
-    }
-    hf_free(lock);
-    must_close(client);
-    redis_do(server, "REPLICAOF NO ONE");
-    redis_end(other);
-}
-
-/* The first host refuses connections or is silent. The hosts share one server timeout. */
-static void dead_hosts_are_skipped(void **state)
-{
-    redis_server *dead = redis_start(NULL);
-    char          url[200];
-
-    (void)state;
-    snprintf(url, sizeof(url), "redis://127.0.0.1:%d,%s", closed_port(), redis_upstream(server));
-    must_exclude(url, true);
-    redis_stop(dead);
-    snprintf(url, sizeof(url), "redis://%s,%s", redis_upstream(dead), redis_upstream(server));
-    int64_t    from = now_ms();
-    hf_client *client = must_connect(url, 2 * TIMEOUT_MS, 0);
-    assert_true(now_ms() - from < SOON_MS);
-    must_close(client);
-    redis_cont(dead);
-    redis_end(dead);
-}
-
 /* The server loses its last writes, including the lock. */
 static void a_power_loss_is_reported_as_a_lost_lock(void **state)
 {
@@ -309,14 +261,9 @@ static void all_keys_of_a_lock_are_in_one_slot(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        fixture_test(a_unix_socket_reaches_the_same_locks),
-        fixture_test(databases_and_prefixes_separate_locks),
-        fixture_test(client_name_appears_in_the_client_list),
-        fixture_test(a_demoted_server_is_left_for_the_next_host),
-        fixture_test(dead_hosts_are_skipped),
-        fixture_test(a_power_loss_is_reported_as_a_lost_lock),
-        fixture_test(signals_do_not_disturb_connecting),
-        fixture_test(open_fails_cleanly_without_descriptors),
+        fixture_test(a_unix_socket_reaches_the_same_locks),   fixture_test(databases_and_prefixes_separate_locks),
+        fixture_test(client_name_appears_in_the_client_list), fixture_test(a_power_loss_is_reported_as_a_lost_lock),
+        fixture_test(signals_do_not_disturb_connecting),      fixture_test(open_fails_cleanly_without_descriptors),
         fixture_test(all_keys_of_a_lock_are_in_one_slot),
     };
     return cmocka_run_group_tests_name("redis, URLs", tests, fixture_start, fixture_stop);

@@ -76,7 +76,8 @@ static void hosts_ports_and_database_are_parsed(void **state)
     assert_string_equal(config.hosts[0].port, "7000");
     assert_int_equal(config.db, 3);
     hf__redis_config_finish(&config);
-    accept("redis://[::1]:7000,10.0.0.1, [fe80::2] ,c:1");
+    refuse("redis://a,b", "takes one host");
+    accept("redis-cluster://[::1]:7000,10.0.0.1, [fe80::2] ,c:1");
     assert_int_equal(config.host_count, 4);
     assert_string_equal(config.hosts[0].name, "::1");
     assert_string_equal(config.hosts[0].port, "7000");
@@ -177,8 +178,11 @@ static void lock_options_are_parsed(void **state)
     assert_int_equal(config.fence_keep_ms, INT64_C(7) * 86400000);
     hf__redis_config_finish(&config);
     refuse("redis://h?layout=other", "\"redisson\" or \"plain\"");
-    refuse("redis://h?forget-fences=yes&fence-keep=1h", "remove it");
-    refuse("redis-cluster://h?forget-fences=yes", "remove it");
+    refuse("redis://h?forget-fences=yes", "forget-fences");
+    accept("redis-cluster://h");
+    assert_false(config.forgets_fences);
+    assert_int_equal(config.fence_keep_ms, 600000);
+    hf__redis_config_finish(&config);
     refuse("redis://h?fair-wait=2w", "like 5000ms or 5s");
     refuse("redis://h?fair-wait=99999999999d", "like 5000ms or 5s");
     refuse("redis://h?fair-wait=0", "like 5000ms or 5s");
@@ -262,7 +266,7 @@ static void replica_options_are_parsed(void **state)
 {
     (void)state;
     accept("redis://h");
-    assert_int_equal(config.replicas, 0);
+    assert_int_equal(config.replicas, HF__REPLICAS_REPORTED);
     hf__redis_config_finish(&config);
     accept("redis://h?replicas=2");
     assert_int_equal(config.replicas, 2);
@@ -275,7 +279,6 @@ static void replica_options_are_parsed(void **state)
     refuse("redis://h?replicas=-1", "from 0 to 64");
     refuse("redis://h?replicas=65", "from 0 to 64");
     refuse("redis://h?replicas=", "from 0 to 64");
-    refuse("redis://h?replicas-timeout=100ms", "\"replicas\" as well");
     refuse("redis://h?replicas=1&replicas-timeout=0", "is a time");
 }
 
