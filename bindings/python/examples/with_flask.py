@@ -34,8 +34,6 @@ def login() -> None:
     lambda pk: f"order:{pk}:{request.headers['Idempotency-Key']}",
     request=lambda: request.json,
     lock=lambda pk: holdfast.lock(f"account:{pk}"),
-    refresh=lambda: [g.account],
-    expire=False,
     within=10,
 )
 def order(pk: int) -> dict[str, int]:

@@ -227,15 +227,14 @@ def test_the_connection_of_a_session_stands_for_it(bank, local, name, expires, c
         for _ in range(2):
             local.lock(name).join(connection)
             account.balance += 1
-        assert account.balance == 12 and not caplog.text
         local.lock(name + "b").join(connection)
-        assert "from before the lock" in caplog.text
+        assert account.balance == 12 and not caplog.text
     assert bank.outside("SELECT balance FROM account WHERE id = 1") == 12 and (expires or unused.balance == 7)
 
 
 @only("sqlite3-session")
 @pytest.mark.parametrize("expires", [True, False])
-def test_the_join_of_a_connection_leaves_a_collection_and_its_changes(bank, local, name, expires):
+def test_the_join_of_a_connection_renews_a_collection_and_keeps_its_changes(bank, local, name, expires):
     base = sqlalchemy.orm.declarative_base()
 
     class Card(base):
@@ -254,7 +253,7 @@ def test_the_join_of_a_connection_leaves_a_collection_and_its_changes(bank, loca
         owner.cards[0].note = "edited"
         bank.outside("INSERT INTO card VALUES(2, 1, 'new')", "UPDATE account SET balance = 10")
         local.lock(name).join(session.connection())
-        assert owner.balance == 10 and [card.note for card in owner.cards] == ["edited"]
+        assert owner.balance == 10 and [card.note for card in owner.cards] == ["edited", "new"]
 
 
 @through("asyncpg-session")
@@ -283,20 +282,6 @@ def test_a_repeated_join_discards_no_change(bank, local, name):
     assert account.balance == 3
 
 
-@only("psycopg-session")
-def test_a_change_from_before_the_join_is_refused(bank, local, name):
-    with bank.begun():
-        account = bank.db.get(Row, 1)
-        account.balance = 100
-        with pytest.raises(holdfast.TransactionError, match="from before the lock"):
-            local.lock(name).join(bank.db, refresh=[account])
-        bank.db.expire(account)
-        for _ in range(2):
-            local.lock(name).join(bank.db, refresh=[account])
-            account.balance += 1
-    assert bank.balance == 2
-
-
 @orms
 def test_refresh_in_every_form(bank, local, name):
     account = load(bank)
@@ -319,13 +304,12 @@ def test_refresh_in_every_form(bank, local, name):
 
 
 @orms
-@pytest.mark.usefixtures("holdfast_check_saves")
 def test_the_check_at_save(bank, local, name):
     guarded_add = local.lock(name).transaction(bank.db)(add_one)
     first, second, third, fourth = (load(bank) for _ in range(4))
     guarded_add(bank, first)
     bank.db.close()
-    with pytest.raises(holdfast.OutdatedObject, match="balance has changed"):
+    with pytest.raises(holdfast.OutdatedObject, match=r"balance .*has changed"):
         guarded_add(bank, second)
     bank.db.close()
     with pytest.raises(holdfast.OutdatedObject), holdfast.once_in(bank.db, name):

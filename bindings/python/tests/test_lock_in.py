@@ -335,7 +335,6 @@ def test_only_another_transaction_makes_a_stores_holder_stale(bank, local, name)
 
 
 @only("psycopg-session", "pymysql-session", "django")
-@pytest.mark.usefixtures("holdfast_check_saves")
 def test_objects_from_before_the_lock(bank, name):
     refreshed, forgotten = load(bank), load(bank)
     bank.outside("UPDATE account SET balance = 10")
@@ -350,7 +349,7 @@ def test_objects_from_before_the_lock(bank, name):
 
 
 @only("psycopg-session", "pymysql-session", "sqlite3-session")
-def test_a_session_keeps_only_changes_from_under_the_lock(bank, name):
+def test_a_session_keeps_its_changes_through_each_lock(bank, name):
     with bank.begun():
         account = bank.db.get(Row, 1)
     bank.outside("UPDATE account SET balance = 10")
@@ -365,10 +364,10 @@ def test_a_session_keeps_only_changes_from_under_the_lock(bank, name):
         holdfast.lock_in(bank.db, name + "b")
         account.balance += 1
         holdfast.lock_in(bank.db, name, refresh=[account])
-    with pytest.raises(holdfast.TransactionError, match="from before the lock"), bank.begun():
+    with bank.begun():
         account.balance += 1
         holdfast.lock_in(bank.db, name)
-    assert bank.balance == 14
+    assert bank.balance == 15
 
 
 @only("psycopg-session", "sqlite3-session")

@@ -49,7 +49,7 @@ def described_in(value):
 def test_each_public_name_has_a_docstring_of_its_own():
     assert [name for name, value in public_objects() if not (value.__doc__ or "").strip().endswith(".")] == []
     assert "default_store" in described_in(holdfast)
-    assert holdfast.testing.holdfast_store.__doc__ and holdfast.testing.holdfast_check_saves.__doc__
+    assert holdfast.testing.holdfast_store.__doc__
 
 
 def test_each_parameter_is_described():

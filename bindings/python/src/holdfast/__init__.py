@@ -122,8 +122,8 @@ from ._errors import (
 )
 from ._factory import Factory, Options
 from ._follow import LockState
+from ._guards.checks import saves as _saves
 from ._guards.checks.escapes import allow_second_database
-from ._guards.checks.saves import check_saves
 from ._guards.doubt import is_in_doubt
 from ._guards.schema import install_guards, install_guards_async, prune_guards, prune_guards_async
 from ._job import Job
@@ -143,6 +143,7 @@ __version__ = _native.VERSION
 default_store = Store(lazy=True)
 
 _sqlalchemy_events.listen()
+_saves.listen()
 
 
 def configure(
@@ -223,7 +224,6 @@ __all__ = [
     "WaitBroken",
     "allow_second_database",
     "attach",
-    "check_saves",
     "configure",
     "default_store",
     "fair",

@@ -244,14 +244,13 @@ class PerCall:
         lock: Any = None,
         *,
         refresh: Any = (),
-        expire: bool = True,
         timeout: Seconds | None = None,
         within: Seconds | None = None,
         retries: int | None = None,
     ) -> PerCall:
         """Return a decorator that also runs each call in a guarded transaction.
 
-        `db`, `refresh`, `expire`, `timeout`, `within` and `retries` are the arguments of `Lock.transaction()`. Only a
+        `db`, `refresh`, `timeout`, `within` and `retries` are the arguments of `Lock.transaction()`. Only a
         decorator from `once()` takes `lock`, as in `Once.transaction()`. `db`, `refresh` and `lock` may be functions of
         the call's arguments.
         """
@@ -259,9 +258,7 @@ class PerCall:
         def make(db: Any, held: Any, objects: Any, *parts: object) -> object:
             locks = [] if lock is None else [held]
             form = self._make(*parts)
-            return form.transaction(
-                db, *locks, refresh=objects, expire=expire, timeout=timeout, within=within, retries=retries
-            )
+            return form.transaction(db, *locks, refresh=objects, timeout=timeout, within=within, retries=retries)
 
         return PerCall(make, deferred(db), deferred(lock), deferred(refresh), *self._parts)
 

@@ -86,15 +86,15 @@ class SerializationFailure(TransactionError):
 
 
 class OutdatedObject(TransactionError):
-    """A write was refused, because the object's row has changed since the object was loaded.
+    """An object from before the lock conflicts with its row. Roll back, and repeat the work from its first read.
 
-    Pass the object as `refresh`, or load it after the lock. The check runs with SQLAlchemy's `expire=False`, and after
-    `check_saves()`. For an object with a version, `expire=False` raises a kind that is also a `StaleDataError`.
+    With SQLAlchemy, the call that locks raises it if a row has a new version and `refresh` does not name its object, if
+    a row is deleted, or if a value has changed both in the row and in the object. It is also a `StaleDataError` then.
+    With Django, `save()` and `bulk_update()` raise it under a lock if they would undo a change of the row. That check
+    costs one SELECT for each object from before the lock that `refresh` does not name.
 
-    After this exception, roll back, and repeat the work from its first read. The check of `expire=False` costs one
-    SELECT for each object from before the lock that you write. It also finds a change by your own SQL or by a trigger,
-    so call `session.refresh()` after those. It ignores a timestamp with `server_default` or `onupdate`, unless you
-    assign that timestamp.
+    Your own SQL can cause it too, so refresh the object after that. A time such as `last_seen`, which parallel requests
+    each set to the present, is no conflict.
     """
 
 

@@ -120,14 +120,13 @@ def start(
     lock: Joinable,
     db: Any,
     refresh: Iterable[object],
-    expire: bool,
     timeout: Seconds | None,
     within: Seconds | None,
     awaited: bool,
 ) -> Coroutine[Any, Any, Any]:
     """Return the coroutine of a join. This is a plain function, so that it sees the calling task."""
     caller = Caller().register()
-    flow = Flow(caller, lock._meter(), db, refresh, expire, limit_of(timeout, within), awaited)
+    flow = Flow(caller, lock._meter(), db, refresh, limit_of(timeout, within), awaited)
     wait_ms = timeout_ms(timeout, DEFAULT_WAIT_MS if lock._wait_ms == FOREVER and within is None else lock._wait_ms)
     flow.limit_by(lock._wait_ms)
     return _join(lock, flow, caller, wait_ms, awaited)
@@ -179,8 +178,6 @@ async def _join(lock: Joinable, flow: Flow, caller: Caller, wait_ms: int, awaite
             held = {**guarded, **held}
         joined, stamps, rest = _split(lock, held) if held else (None, [], lock)
         if rest:
-            if len(guarded) < len(lock._targets):
-                await flow.call(flow.database.check_before_join, not await flow.call(flow.has_any_lock))
             new = Hold(rest)
             await _take(new, caller, flow.limit(wait_ms), awaited)
     except GeneratorExit:

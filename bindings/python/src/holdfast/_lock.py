@@ -300,14 +300,13 @@ class Lock(TransactionalLock):
         db: Any,
         *,
         refresh: Refresh = (),
-        expire: bool = True,
         timeout: Seconds | None = None,
         within: Seconds | None = None,
         retries: int | None = None,
     ) -> Transaction[Self]:
         """Return a `Transaction`: a context manager and decorator that runs a guarded transaction under this lock.
 
-            with holdfast.lock("account:7").transaction(session, expire=False, within=10):
+            with holdfast.lock("account:7").transaction(session, within=10):
                 session.get(Account, 7).balance += 5
 
         It acquires the lock, begins a transaction, runs the guard and then your block, commits, and releases the lock.
@@ -326,12 +325,9 @@ class Lock(TransactionalLock):
                 of asyncpg, psycopg 3, aiomysql, asyncmy or aiosqlite, or an AsyncSession or AsyncConnection.
                 Choose the isolation level on the connection or the engine. Holdfast guards only this database, or a
                 session's default bind; see `allow_second_database()`.
-            refresh: Objects of Django or SQLAlchemy that were loaded before the lock. They are loaded again after the
-                guard, which discards their unsaved changes. Saving such an object without that could lose the previous
-                holder's update.
-            expire: Pass False with SQLAlchemy. The session's other objects then keep their values, as they do with FOR
-                UPDATE, and a flush raises OutdatedObject if it would write one of them whose row has changed. The
-                default expires them all, which loses a collection's filter and a version's check.
+            refresh: Objects of Django or SQLAlchemy that were loaded before the lock, and are to be loaded again after
+                the guard. With Django, that discards their unsaved changes. With SQLAlchemy, each object of the session
+                is loaded again, so name only those that are detached or may have a new version; see `OutdatedObject`.
             within, timeout: The longest time for all waits of the call together: for the lock, at the guard, and over
                 retries. With `within=10`, a call that has waited 7 s for the lock waits at most 3 s at the guard. The
                 block's own time does not count. The default is the lock's own timeout. Without any limit, the call
@@ -351,14 +347,13 @@ class Lock(TransactionalLock):
                 transaction.
             Unsupported: The grant has no stamp.
         """
-        return Transaction(self, db, refresh, limit_of(timeout, within), retries, expire)
+        return Transaction(self, db, refresh, limit_of(timeout, within), retries)
 
     def join(
         self,
         db: Any,
         *,
         refresh: Iterable[object] = (),
-        expire: bool = True,
         timeout: Seconds | None = None,
         within: Seconds | None = None,
     ) -> Lock:
@@ -379,8 +374,7 @@ class Lock(TransactionalLock):
 
         Args:
             db: A connection of Django inside `atomic()`, or a Session or Connection of SQLAlchemy.
-            refresh: Objects that were loaded earlier, and are to be loaded again after the guard.
-            expire: Pass False with SQLAlchemy, as for `transaction()`.
+            refresh: Objects from before the lock, as for `transaction()`.
             within, timeout: The longest wait for the lock and the guard together. The default is the lock's own
                 timeout. Without any limit, each of the two waits lasts at most 10 s.
 
@@ -390,10 +384,10 @@ class Lock(TransactionalLock):
             SerializationFailure: The transaction conflicts with another one. Roll it back, and repeat all of it.
             Deadlock: The caller has joined this name in another transaction that is still open, or it is inside the
                 with statement of another lock object for this name. This exception is also a Busy.
-            TransactionError: The message names a mistake, such as a missing schema or unflushed changes.
+            TransactionError: The message names a mistake, such as a missing schema.
             Unsupported: The grant has no stamp.
         """
-        held: Lock = complete(_join.start(self, db, refresh, expire, timeout, within, awaited=False))
+        held: Lock = complete(_join.start(self, db, refresh, timeout, within, awaited=False))
         return held
 
     def join_async(
@@ -401,15 +395,14 @@ class Lock(TransactionalLock):
         db: Any,
         *,
         refresh: Iterable[object] = (),
-        expire: bool = True,
         timeout: Seconds | None = None,
         within: Seconds | None = None,
     ) -> Coroutine[Any, Any, Lock]:
-        """Like `join()`, for asyncio, with the same `refresh`, `expire`, `timeout` and `within`.
+        """Like `join()`, for asyncio, with the same `refresh`, `timeout` and `within`.
 
         `db` is an AsyncSession or AsyncConnection of SQLAlchemy.
         """
-        return _join.start(self, db, refresh, expire, timeout, within, awaited=True)
+        return _join.start(self, db, refresh, timeout, within, awaited=True)
 
     def __call__(self, function: Function) -> Function:
         """Decorate `function`, which may be a coroutine function, so that each call holds the lock. See `PerCall`."""

@@ -35,7 +35,6 @@ def lock_in(
     db: Any,
     *names: Name,
     refresh: Iterable[object] = (),
-    expire: bool = True,
     within: Seconds | None = None,
     connect: Callable[[], Any] | None = None,
 ) -> AbstractContextManager[None]:
@@ -60,12 +59,9 @@ def lock_in(
             With SQLAlchemy, and with a driver that has autocommit off, the call may begin the transaction. If a Session
             has only `binds`, pass `session.connection(bind_arguments={"mapper": Account})`, which takes no `refresh`.
         names: One or more names. Pass them in one call, which takes them in the same order for all callers.
-        refresh: Objects that were loaded earlier, and are to be loaded again under the lock. A Session first
-            flushes its changes. With Django, the reload discards unsaved changes from before the lock, and raises
-            TransactionError for those that were made under it.
-        expire: Pass False with SQLAlchemy, as for `Lock.transaction()`. The default refuses unflushed changes from
-            before the transaction's first lock, and expires all objects of the session. With False, unflushed changes
-            are kept, so you can change one object and then lock the next, or lock inside a `before_flush` hook.
+        refresh: Objects from before the lock, as for `Lock.transaction()`. With Django, the reload raises
+            TransactionError if it would discard a change that was made under this lock. A Session keeps its unflushed
+            changes, so you can change one object and then lock the next, or lock inside a `before_flush` hook.
         within: The longest wait for all names together. Without a finite one, it is 10 s. MySQL rounds it up to whole
             seconds.
         connect: A function that opens a new connection of a bare driver to the same server, for take-over on MySQL.
@@ -80,13 +76,13 @@ def lock_in(
         SerializationFailure: The server has found a deadlock, or the transaction's snapshot has missed a holder. Roll
             the transaction back, and repeat all of it. A call that has itself begun the transaction starts over
             instead.
-        TransactionError: The message names a mistake, such as a missing transaction or schema, or unflushed changes.
-            The end of the block raises it if the lock was lost.
+        TransactionError: The message names a mistake, such as a missing transaction or schema. The end of the block
+            raises it if the lock was lost.
         InvalidArgument: There is no name, or a name is not valid.
     """
     if is_async(db):
         raise TypeError(f"this {type(db).__name__} is async; write await holdfast.lock_in_async(...)")
-    block = _Block(_prepare(db, names, refresh, expire, within, connect, awaited=False))
+    block = _Block(_prepare(db, names, refresh, within, connect, awaited=False))
     try:
         block.lock(_goes_to_with(sys._getframe().f_back))
     except BaseException:
@@ -99,24 +95,22 @@ def lock_in_async(
     db: Any,
     *names: Name,
     refresh: Iterable[object] = (),
-    expire: bool = True,
     within: Seconds | None = None,
     connect: Callable[[], Any] | None = None,
 ) -> _Pending:
-    """Like `lock_in()`, for asyncio, with the same `names`, `refresh`, `expire` and `within`. Use await or async with.
+    """Like `lock_in()`, for asyncio, with the same `names`, `refresh` and `within`. Use await or async with.
 
     `db` is an AsyncSession or AsyncConnection of SQLAlchemy, or an async driver's connection. The result of `connect`
     is awaited. If you forget to await this call, Holdfast logs an error and cancels the task, which has no lock.
     """
     _aio.require_loop()
-    return _Pending(_prepare(db, names, refresh, expire, within, connect, awaited=True))
+    return _Pending(_prepare(db, names, refresh, within, connect, awaited=True))
 
 
 def _prepare(
     db: Any,
     names: Sequence[Name],
     refresh: Iterable[object],
-    expire: bool,
     within: Seconds | None,
     connect: Callable[[], Any] | None,
     awaited: bool,
@@ -125,7 +119,7 @@ def _prepare(
         raise InvalidArgument("lock_in() needs at least one name, after the connection")
     if connect is not None and not callable(connect):
         raise TypeError(f"connect= takes a function that opens a connection, not {type(connect).__name__}")
-    flow = Flow(Caller(), this_process().without_store, db, refresh, expire, limit_of(None, within), awaited)
+    flow = Flow(Caller(), this_process().without_store, db, refresh, limit_of(None, within), awaited)
     return Locking(flow, [_checked(name) for name in names], connect)
 
 

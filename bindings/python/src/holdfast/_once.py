@@ -73,7 +73,6 @@ class Once:
         lock: Lock | None = None,
         *,
         refresh: Refresh = (),
-        expire: bool = True,
         timeout: Seconds | None = None,
         within: Seconds | None = None,
         retries: int | None = None,
@@ -90,7 +89,7 @@ class Once:
         job, delete its row from the table holdfast_done, and run `holdfast forget NAME`.
 
         Args:
-            db, refresh, expire, within, timeout, retries: These are the arguments of `Lock.transaction()`.
+            db, refresh, within, timeout, retries: These are the arguments of `Lock.transaction()`.
             lock: A lock that is held and guarded too. Give one if jobs of other names change the same rows.
 
         Raises:
@@ -99,7 +98,7 @@ class Once:
         check_lock(lock)
         if self._force:
             raise Unsupported("force=True cannot undo the mark that a transaction has committed; use another name")
-        return Transaction(_Form(self, lock), db, refresh, limit_of(timeout, within), retries, expire)
+        return Transaction(_Form(self, lock), db, refresh, limit_of(timeout, within), retries)
 
     @guarded(_undo_entry)
     def __enter__(self, journal: list[Block[Job]]) -> Job:

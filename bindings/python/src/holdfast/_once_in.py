@@ -159,7 +159,6 @@ class _Options(TypedDict, total=False):
     offset: Seconds
     period: str | None
     refresh: Refresh
-    expire: bool
     timeout: Seconds | None
     within: Seconds | None
     commit: Literal[True]
@@ -190,7 +189,6 @@ def once_in(
     offset: Seconds = 0,
     period: str | None = None,
     refresh: Refresh = (),
-    expire: bool = True,
     timeout: Seconds | None = None,
     within: Seconds | None = None,
     commit: Literal[True] | None = None,
@@ -199,7 +197,7 @@ def once_in(
 ) -> Transaction[DatabaseJob] | PerCall:
     """Return a `Transaction`: a context manager and decorator for work in a database that commits only once.
 
-        with holdfast.once_in(session, "order:1001", expire=False, within=10) as job:
+        with holdfast.once_in(session, "order:1001", within=10) as job:
             if not job.done:
                 job.result = charge(session)
 
@@ -219,7 +217,7 @@ def once_in(
     whatever the block writes is rolled back. A decorated function is not called if the work is done; see `PerCall`.
 
     Args:
-        db, refresh, expire, within, timeout: These are the arguments of `Lock.transaction()`.
+        db, refresh, within, timeout: These are the arguments of `Lock.transaction()`.
         key: Text or bytes, at most 2,048, that identify the work. They must be the same for each try of the work.
         request, every, zone, offset, period: These are the arguments of `once()`.
         keep: How long the key stays done. The default is for ever, and with `every` one period and a day.
@@ -244,7 +242,7 @@ def once_in(
     alone = bool(commit) or lock is not None or retries is not None
 
     def make(db: Any, refresh: Refresh, lock: Any, key: Name, request: Request | None) -> Transaction[DatabaseJob]:
-        return Transaction(_Form(key, request, keep_ms, calendar, alone, lock), db, refresh, limit_ms, retries, expire)
+        return Transaction(_Form(key, request, keep_ms, calendar, alone, lock), db, refresh, limit_ms, retries)
 
     if callable(key) or callable(request) or is_function(lock):
         return PerCall(make, deferred(db), deferred(refresh), deferred(lock), key, request)

@@ -7,30 +7,22 @@ A request reads its user before it first calls Holdfast, so a listener that this
 from __future__ import annotations
 
 import sys
+from functools import cache
 from typing import Any
 
 from . import _plain
 from ._guards.frameworks import lock_blocks
 from ._guards.frameworks.open_transactions import OfSQLAlchemy
 from ._guards.state import bypass, history
-
-
-class _Finder:
-    """Finds no module. It only notices the import of a dialect, which precedes the first engine."""
-
-    _is_listening = False
-
-    def find_spec(self, name: str, *_: object, **__: object) -> None:
-        if not self._is_listening and name.startswith("sqlalchemy.dialects.") and _is_imported():
-            self._is_listening = True
-            _listen()
+from ._guards.support.on_import import on_import
 
 
 def listen() -> None:
+    """The import of a dialect precedes the first engine."""
     if _is_imported():
         _listen()
     else:
-        sys.meta_path.insert(0, _Finder())
+        on_import(lambda name: name.startswith("sqlalchemy.dialects.") and _is_imported(), _listen)
 
 
 def _is_imported() -> bool:
@@ -50,7 +42,15 @@ def _listen() -> None:
         event.listen(Engine, "begin", bypass.note_begin)
 
 
+@cache
+def _listen_to_orm() -> None:
+    """A program may import the ORM after its engine has begun to work, but each load follows a statement."""
+    from ._guards import objects  # noqa: F401
+
+
 def _before_statement(connection: Any, _cursor: object, sql: str, *_: object) -> None:
+    if "sqlalchemy.orm" in sys.modules:
+        _listen_to_orm()
     lock_blocks.check_statement(connection, sql)
     _plain.note_statement(connection, sql, OfSQLAlchemy)
     history.note_statement(connection, sql)

@@ -81,22 +81,22 @@ class Transaction(Generic[T]):
 
     With SQLAlchemy:
 
-    - `refresh` works as `session.refresh()` does, and reads from the guarded database even if `get_bind()` prefers a
-      replica. It reloads the collections that the object's first query has loaded eagerly. It unloads any other
-      collection, also one that `contains_eager()` has filtered, so load those again after the lock.
+    - Each call gives the session's objects the values that a new query would give them. That reads all of their rows,
+      with one query for each class and two for each loaded relationship. So let a large batch lock all of its names in
+      one call, or keep only the keys of its rows.
+    - A member whose row is deleted leaves its collection, unless it has a version or an unsaved change, or `refresh`
+      names it. Any later use of that member fails.
+    - A read goes to the guarded database, even if `get_bind()` prefers a replica.
     - The session's `before_commit` hooks and its last flush are a part of the block, so they may write to protected
       tables. A listener for the connection's event `commit` runs too late for a protected table of MySQL, and costs two
       more round trips.
     """
 
-    def __init__(
-        self, form: Form[T], db: Any, refresh: Any, limit_ms: int, retries: int | None, expire: bool = True
-    ) -> None:
+    def __init__(self, form: Form[T], db: Any, refresh: Any, limit_ms: int, retries: int | None) -> None:
         check_retries(retries)
         self._form = form
         self._db = db
         self._refresh = tuple(refresh) if hasattr(refresh, "__next__") else refresh  # each use needs the objects
-        self._expire = expire
         self._limit_ms = limit_ms
         self._retries = retries
         self._stores_result = form._stores_result
@@ -157,17 +157,15 @@ class Transaction(Generic[T]):
         db, refresh = if_function(function, self._db), if_function(function, self._refresh)
 
         def of_call(arguments: Arguments) -> Transaction[T]:
-            options = self._limit_ms, self._retries, self._expire
-            return Transaction(self._form, db(arguments), refresh(arguments), *options)
+            return Transaction(self._form, db(arguments), refresh(arguments), self._limit_ms, self._retries)
 
         self._form._check(function)
         return decorate(function, of_call)
 
     def _flow(self, caller: Caller, awaited: bool, last_try: Flow | None = None) -> Flow:
         retrying, limit_ms = self._retries is not None, last_try.unused_ms() if last_try else self._limit_ms
-        flow = Flow(caller, self._form._meter(), self._db, self._refresh, self._expire, limit_ms, awaited, retrying)
-        if not self._expire:
-            flow.snapshot = last_try.snapshot if last_try else flow.database.take_snapshot()
+        flow = Flow(caller, self._form._meter(), self._db, self._refresh, limit_ms, awaited, retrying)
+        flow.snapshot = last_try.snapshot if last_try else flow.database.take_snapshot(flow.objects)
         return flow
 
     def _refuse_retries(self) -> None:

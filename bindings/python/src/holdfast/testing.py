@@ -25,11 +25,3 @@ def holdfast_store(
         monkeypatch.setenv("HOLDFAST_STORE", url)
         monkeypatch.setattr(holdfast, "default_store", store)
         yield store
-
-
-@pytest.fixture
-def holdfast_check_saves() -> Iterator[None]:
-    """Turn `holdfast.check_saves()` on for the test, so that saving an outdated object raises OutdatedObject."""
-    holdfast.check_saves()
-    yield
-    holdfast.check_saves(False)

@@ -6,7 +6,7 @@ import sys
 import uuid
 from pathlib import Path
 
-from servers import TIMEOUT, environment, write_recipes
+from servers import TIMEOUT, environment
 
 from databases import only
 from support import variants
@@ -50,11 +50,5 @@ CACHEOPS = {{"bank.*": {{"ops": "all", "timeout": 900}}}}
 
 
 @only(*DATABASES)
-def test_a_read_of_a_replica_is_reported(bank):
+def test_a_replica_answers_no_read_under_a_lock(bank):
     play(bank, REPLICA + "DATABASE_ROUTERS = ['__main__.Router']", "replica")
-
-
-@only(DATABASES[0])
-def test_the_guides_router(bank):
-    write_recipes()
-    play(bank, REPLICA + "DATABASE_ROUTERS = ['routers.ReplicaRouter']", "guides_router")

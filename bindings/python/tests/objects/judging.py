@@ -2,7 +2,8 @@
 """Runs a program with FOR UPDATE, which is the control, and with Holdfast.
 
 An outcome is right if it equals that of the control without any overlap, where the rival runs first or last. A refusal
-is right if the rival's work has committed and none of the program's has.
+is right if the rival's work has committed and none of the program's has, and if the rule calls it a conflict. The
+rule's one limit is a decision from before the lock, on a row without a version.
 """
 
 import asyncio
@@ -43,11 +44,11 @@ class Outcome(NamedTuple):
 class Judge:
     """`engine` is for the rival and the rows. `new_session` takes the options of a session."""
 
-    def __init__(self, engine, new_session, options):
-        self.engine, self.new_session, self.options = engine, new_session, options
+    def __init__(self, engine, new_session):
+        self.engine, self.new_session = engine, new_session
 
     async def verdict(self, program):
-        """Return "invalid", "equal", "better", "both wrong", "refused", or a fault, which begins with "FAULT"."""
+        """Return "invalid", "equal", "better", "both wrong", "conflict", "the limit", or "FAULT" and its kind."""
         last = await self.play(program, None, len(program.steps))
         if last.end not in ("committed", "declined"):
             return "invalid"  # such as a lazy load in an async session
@@ -62,14 +63,18 @@ class Judge:
             return outcome in serial or (outcome.end in ("refused", "declined") and outcome.rows == undone.rows)
 
         if not is_right(own):
+            if is_right(control) and program.decides_early and own.end == "committed":
+                return "the limit"
             return f"FAULT beside a rival: {difference(own, serial)}" if is_right(control) else "both wrong"
         if not is_right(control):
             return "better"
-        return "refused" if own.end == "refused" != control.end else "equal"
+        if own.end == "refused" != control.end:
+            return "conflict" if program.has_conflict else "FAULT beside a rival: refused"
+        return "equal"
 
     async def play(self, program, form, rival_at):
         reset(self.engine)
-        steps, has_run = Steps(self.new_session(**program.session), form, self.options), False
+        steps, has_run = Steps(self.new_session(**program.session), form), False
         try:
             async with steps.block:
                 for number, (name, *arguments) in enumerate(program.steps):

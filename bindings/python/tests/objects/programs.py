@@ -28,6 +28,24 @@ class Program(NamedTuple):
         end = self.steps.index(("commit_early",)) + 1 if ("commit_early",) in self.steps else 0
         return self._replace(steps=self.steps[:end])
 
+    @property
+    def decides_early(self):
+        """Whether the work rests on a decision about a row without a version, which the rival changes meanwhile."""
+        step, pk = self.rival
+        decision, work = ("approve_price", pk), ("pay_price", pk)
+        if step != "raise_line" or decision not in self.steps or work not in self.steps:
+            return False
+        decided, done = self.steps.index(decision), self.steps.index(work)
+        return decided < self.rival_at <= done and any(name == "lock" for name, *_ in self.steps[decided:done])
+
+    @property
+    def has_conflict(self):
+        """Whether the rival may give a loaded row a new version, or change a value that a lock finds unsaved."""
+        names = [name for name, *_ in self.steps]
+        before_a_lock = names[: len(names) - names[::-1].index("lock")]
+        uses = {"refund": ("load_order", "refund"), "add_line": ("remove_line",)}.get(self.rival[0], self.rival[:1])
+        return any(name in before_a_lock for name in uses)
+
 
 def generate(seed):
     random = Random(seed)
@@ -47,7 +65,11 @@ def generate(seed):
     steps += [("use", random.choice(("user", "order", "cart", first))) for _ in range(random.randrange(3))]
     session = {"expire_on_commit": random.random() < 0.25, "autoflush": random.random() < 0.8}
     rival_at = random.choice((locked_at, locked_at, random.randrange(len(steps))))
-    return Program(seed, form, session, steps, (random.choice(RIVALS), random.choice((first, first, second))), rival_at)
+    rival = random.choice(RIVALS), random.choice((first, first, second))
+    if random.random() < 0.1:
+        steps[locked_at : locked_at + 1] = ("approve_price", first), steps[locked_at], ("pay_price", first)
+        rival, rival_at = random.choice((rival, ("raise_line", first))), rival_at + (rival_at >= locked_at)
+    return Program(seed, form, session, steps, rival, rival_at)
 
 
 def _preparation(random, *wallets):

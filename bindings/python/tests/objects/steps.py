@@ -36,8 +36,8 @@ async def done(result):
 class Steps:
     """With `form=None`, the lock is FOR UPDATE. What the program reads goes into `answer`."""
 
-    def __init__(self, db, form, options):
-        self.db, self.form, self.options = db, form, options
+    def __init__(self, db, form):
+        self.db, self.form = db, form
         self.is_async = hasattr(db, "sync_session")
         self.objects, self.answer, self.savepoints = {}, [], []
         self.block, self.is_in_block, self.next_line = AsyncExitStack(), False, 100
@@ -85,7 +85,15 @@ class Steps:
         if (await self.find(pk)).balance < 80:
             raise Declined
 
+    async def approve_price(self, pk):
+        self.objects["line"] = await done(self.db.get(Line, 10 * pk))
+        if self.objects["line"].cents > 30:
+            raise Declined
+
     # Changes
+
+    async def pay_price(self, pk):
+        (await self.find(pk)).balance -= self.objects["line"].cents
 
     async def debit(self, pk):
         (await self.find(pk)).balance -= 5
@@ -157,7 +165,7 @@ class Steps:
             await done(self.db.refresh(wallet))
 
     async def lock_by_holdfast(self, name, named):
-        lock, options = holdfast.lock(name), {"refresh": named, "within": 20, **self.options}
+        lock, options = holdfast.lock(name), {"refresh": named, "within": 20}
         if self.form == "join":
             await done((lock.join_async if self.is_async else lock.join)(self.db, **options))
         elif self.form == "lock_in" or self.is_in_block:

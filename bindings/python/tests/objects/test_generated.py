@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Generated programs of SQLAlchemy never do worse with the guides' form than with FOR UPDATE.
+"""Generated programs of SQLAlchemy do no worse with a lock than with FOR UPDATE, except at the rule's limit.
 
 HF_SEEDS=FIRST:END chooses other programs. pytest's option -s shows how many have got each verdict.
 """
@@ -22,19 +22,18 @@ from support import variants
 SEEDS = range(*map(int, os.environ.get("HF_SEEDS", "0:40" if os.environ.get("HF_QUICK") else "0:150").split(":")))
 # The suite takes a test that lasts minutes for a hang, so each test has only a part of the seeds.
 PARTS = [SEEDS] if "HF_SEEDS" in os.environ else [SEEDS[first : first + 50] for first in range(0, len(SEEDS), 50)]
-HARMED = (2, 18, 38)  # by the default, one in each way
 DRIVERS = ["psycopg", *variants("asyncpg", "pymysql", "aiomysql")]
 
 pytestmark = pytest.mark.usefixtures("holdfast_store")
 
 
-async def judge_all(bank, driver, seeds, options):
+async def judge_all(bank, driver, seeds):
     """Return the seeds by their verdict."""
     verdicts = defaultdict(list)
     with shop_in(bank) as engine:
         is_async = driver != bank.driver
         awaited = create_async_engine(address(bank, driver), **settings(bank)) if is_async else None
-        judge = Judge(engine, partial(AsyncSession, awaited) if is_async else partial(Session, engine), options)
+        judge = Judge(engine, partial(AsyncSession, awaited) if is_async else partial(Session, engine))
         try:
             for seed in seeds:
                 verdicts[await judge.verdict(generate(seed))].append(seed)
@@ -56,15 +55,8 @@ def on(*drivers):
 
 @on(*DRIVERS)
 @pytest.mark.parametrize("part", PARTS, ids=lambda part: f"{part.start}:{part.stop}")
-def test_the_guides_form_is_never_worse(bank, driver, part):
-    verdicts = asyncio.run(judge_all(bank, driver, part, {"expire": False}))
+def test_a_lock_is_never_worse(bank, driver, part):
+    verdicts = asyncio.run(judge_all(bank, driver, part))
     faults = [f"{verdict}\n{generate(seeds[0])}" for verdict, seeds in verdicts.items() if verdict.startswith("FAULT")]
     assert not faults, "\n".join(faults)
     assert len(verdicts["invalid"]) < 0.75 * len(part)
-
-
-@on("psycopg")
-def test_the_generator_finds_the_harm_of_the_default(bank, driver):
-    verdicts = asyncio.run(judge_all(bank, driver, SEEDS if "HF_SEEDS" in os.environ else HARMED, {}))
-    for fault in "without a rival: a wrong row", "beside a rival: a wrong row", "after the commit":
-        assert any(fault in verdict for verdict in verdicts), fault

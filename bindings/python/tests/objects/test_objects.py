@@ -2,9 +2,12 @@
 """What each call does to the objects that a session of SQLAlchemy has loaded before it."""
 
 import pickle
+import subprocess
+import sys
 from contextlib import nullcontext
 from datetime import datetime
 from decimal import Decimal
+from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
@@ -24,19 +27,21 @@ from sqlalchemy import (
     func,
     select,
 )
+from sqlalchemy.ext.horizontal_shard import ShardedSession
 from sqlalchemy.orm import Session, declarative_base, deferred, relationship, selectinload, with_loader_criteria
 from sqlalchemy.orm.exc import StaleDataError
 
 import holdfast
 from async_databases import opened, through
 from databases import only
-from support import in_loop
+from support import PATIENCE, in_loop
 
 pytestmark = pytest.mark.usefixtures("holdfast_store")
 each_dialect = only("sqlite3-plain", "psycopg-plain", "pymysql-plain")
 one_dialect = only("psycopg-plain")
 DEBIT = "UPDATE shop_wallet SET balance = 70 WHERE id = 1"
 REFUND = "UPDATE shop_order SET state = 'refunded', version = 2"
+NEW_LINES = f"INSERT INTO shop_line(id, wallet_id, cents, paid) VALUES(98, {CART}, 7, false), (99, {CART}, 99, true)"
 
 
 @pytest.fixture
@@ -50,12 +55,6 @@ def statements(db):
     sent = []
     event.listen(db.bind, "before_cursor_execute", lambda *arguments: sent.append(arguments[2]))
     return sent
-
-
-@pytest.fixture
-def warnings(caplog, monkeypatch):
-    monkeypatch.setattr("holdfast._guards.objects.harm._warned", {})
-    return lambda: [record.getMessage() for record in caplog.records if record.levelname == "WARNING"]
 
 
 def balances(bank):
@@ -91,71 +90,43 @@ CALLS = {
 }
 
 
-# expire=False
+@one_dialect
+@pytest.mark.parametrize("call", CALLS)
+def test_each_call_renews_the_objects_and_refuses_a_new_version(bank, db, name, call):
+    def charge():
+        wallet.balance -= sum(line.cents for line in cart.lines)
+
+    wallet, cart, order = db.get(Wallet, 1), load_cart(db), db.get(Order, 1)
+    db.commit()
+    bank.outside(DEBIT, NEW_LINES)
+    CALLS[call](db, name, charge)
+    assert balances(bank) == [33, 100] and order.state == "paid"
+    bank.outside(REFUND)
+    with pytest.raises(StaleDataError, match=r"Order \(key 1\) has a new version.* refresh=") as caught:
+        CALLS[call](db, name + "b", pytest.fail)
+    assert isinstance(pickle.loads(pickle.dumps(caught.value)), holdfast.OutdatedObject)
 
 
 @one_dialect
 @pytest.mark.parametrize("call", CALLS)
-def test_each_call_keeps_the_objects_and_refuses_an_outdated_write(bank, db, name, call):
-    def charge():
-        wallet.balance -= sum(line.cents for line in cart.lines)
-
-    wallet, cart = db.get(Wallet, 1), load_cart(db)
-    db.commit()
-    CALLS[call](db, name, charge, expire=False)
-    assert balances(bank) == [70, 100]
-    bank.outside("UPDATE shop_wallet SET balance = 50 WHERE id = 1")
-    with pytest.raises(holdfast.OutdatedObject, match=r"Wallet.balance has changed .* refresh="):
-        CALLS[call](db, name + "b", charge, expire=False)
-    db.rollback()
-    assert balances(bank) == [50, 100]
+def test_no_call_takes_the_former_option(db, name, call):
+    for value in True, False:
+        with pytest.raises(TypeError, match="expire"):
+            CALLS[call](db, name, pytest.fail, expire=value)
 
 
 @each_dialect
-@pytest.mark.parametrize("write", ["another column", "the same value", "in place", "delete", "added later", "no row"])
-def test_each_kind_of_write_is_checked(bank, db, name, write):
-    user = db.get(User, 1)
-    db.close() if write == "added later" else db.commit()
+@pytest.mark.parametrize("write", ["a value", "in place", "no row"])
+def test_an_object_that_is_added_after_the_lock_is_checked(bank, db, name, write):
+    user = pickle.loads(pickle.dumps(db.get(User, 1)))
+    db.close()
     changes = {"in place": "UPDATE shop_user SET tags = '{\"rival\": 1}'", "no row": "DELETE FROM shop_user"}
     bank.outside(changes.get(write, "UPDATE shop_user SET points = 10"))
-    holdfast.lock_in(db, name, expire=False)
+    holdfast.lock_in(db, name)
     db.add(user)
-    if write == "in place":
-        user.tags["mine"] = 1
-    elif write in ("delete", "no row"):
-        db.delete(user)
-    elif write == "another column":
-        user.rate = 2
-    else:
-        user.points = 0 if write == "the same value" else 1
+    user.tags.update(mine=1) if write == "in place" else setattr(user, "points", 1)
     with pytest.raises(holdfast.OutdatedObject):
         db.commit()
-
-
-@one_dialect
-@pytest.mark.parametrize("has_rival", [False, True])
-def test_a_change_in_place_from_before_the_wait_is_checked(bank, db, name, has_rival):
-    @event.listens_for(db.bind, "before_cursor_execute")
-    def during_the_wait(connection, cursor, sql, *_):
-        if has_rival and "holdfast_lock" in sql:
-            bank.outside("UPDATE shop_user SET tags = '{\"rival\": 1}'")
-
-    user = db.get(User, 1)
-    user.tags["mine"] = 1
-    with pytest.raises(holdfast.OutdatedObject) if has_rival else nullcontext():
-        CALLS["lock_in"](db, name, lambda: None, expire=False)
-    assert list(bank.outside("SELECT tags FROM shop_user")) == ["rival" if has_rival else "mine"]
-
-
-@one_dialect
-def test_a_version_fails_as_sqlalchemy_would(bank, db, name):
-    order = db.get(Order, 1)
-    bank.outside(REFUND)
-    holdfast.lock_in(db, name, expire=False)
-    order.state = "refunded"
-    with pytest.raises(StaleDataError, match=r"Order.state has changed") as caught:
-        db.commit()
-    assert isinstance(pickle.loads(pickle.dumps(caught.value)), holdfast.OutdatedObject)
 
 
 class Opaque:
@@ -187,53 +158,98 @@ def test_a_value_that_the_database_has_converted_is_no_change(bank, db, name):
     assert book.updated
     db.commit()
     bank.outside("UPDATE shop_item SET updated = '2020-01-01 00:00:00'")
-    holdfast.lock_in(db, name, expire=False)
-    book.count = 1
+    book.price, book.weight, book.made, book.parts, book.thing, book.code = 2, 2, made.replace(2027), [], None, "c"
+    holdfast.lock_in(db, name)
     db.commit()
     bank.outside("UPDATE shop_book SET pages = 2")
-    holdfast.lock_in(db, name, expire=False)
-    book.count = 2
-    with pytest.raises(holdfast.OutdatedObject, match=r"Book.pages"):
-        db.commit()
+    holdfast.lock_in(db, name)
+    assert (book.pages, book.price, book.updated.year) == (2, 2, 2020)
 
 
 @one_dialect
-def test_a_named_object_keeps_the_filter_of_its_collection(bank, db, name, statements):
+@pytest.mark.parametrize("hides", [True, False])
+def test_a_hook_neither_adds_a_filter_nor_hides_an_object(bank, db, name, statements, hides):
     @event.listens_for(db, "do_orm_execute")
-    def hide_large_lines(execution):
-        if not execution.is_column_load and not execution.is_relationship_load:
-            execution.statement = execution.statement.options(with_loader_criteria(Line, Line.cents < 99))
+    def hide_large_values(execution):
+        is_plain = not execution.is_column_load and not execution.is_relationship_load
+        if is_plain and not execution.execution_options.get("all"):
+            criteria = with_loader_criteria(Line, Line.cents < 99), with_loader_criteria(Wallet, Wallet.balance < 999)
+            execution.statement = execution.statement.options(*criteria)
 
-    cart = load_cart(db)
-    bank.outside(
-        f"INSERT INTO shop_line(id, wallet_id, cents, paid) VALUES(98, {CART}, 7, false), (99, {CART}, 99, false)"
-    )
+    cart = db.scalars(select(Wallet).filter_by(id=CART).execution_options(all=not hides)).one()
+    assert len(cart.lines) == 2
+    bank.outside(NEW_LINES, "UPDATE shop_wallet SET balance = 999")
     for _ in range(3):
-        holdfast.lock_in(db, name, refresh=[cart], expire=False)
-        assert [line.cents for line in cart.lines] == [30, 7]
-    assert statements[-1].count("cents <") == 1
+        holdfast.lock_in(db, name)
+        assert cart.balance == 999 and [line.cents for line in cart.lines] == [30, 20, 7] + [99] * (not hides)
+    assert statements[-1].count("cents <") == hides
 
 
 @one_dialect
-def test_a_named_object_leaves_its_parent_alone(bank, db, name):
-    base = declarative_base()
+def test_a_named_object_gets_its_filter_back_after_a_commit(bank, db, name):
+    cart, db.expire_on_commit = load_cart(db), True
+    db.commit()
+    bank.outside(NEW_LINES)
+    holdfast.lock_in(db, name, refresh=[cart])
+    assert [line.cents for line in cart.lines] == [30, 7]
 
-    class Owner(base):
-        __table__ = User.__table__.to_metadata(base.metadata)
 
-    class Purse(base):
-        __table__ = Wallet.__table__.to_metadata(base.metadata)
-        owner = relationship(Owner, primaryjoin="foreign(Purse.id) == Owner.id", lazy="joined", viewonly=True)
-        lines = relationship("Entry")
+@one_dialect
+@pytest.mark.parametrize("failure", ["at the load", "at the lock"])
+def test_where_private_members_fail_a_collection_that_differs_is_refused(bank, db, name, monkeypatch, failure):
+    def fail(*_):
+        raise AttributeError
 
-    class Entry(base):
-        __table__ = Line.__table__.to_metadata(base.metadata)
+    if failure == "at the load":
+        monkeypatch.setattr("holdfast._guards.objects.filters._by_path", fail)
+    wallet = db.get(Wallet, 1, options=[selectinload(Wallet.lines)])
+    if failure == "at the lock":
+        monkeypatch.setattr("holdfast._guards.objects.filters._option", fail)
+    bank.outside(DEBIT)
+    holdfast.lock_in(db, name)
+    assert wallet.balance == 70 and len(wallet.lines) == 2
+    cart = load_cart(db)
+    with pytest.raises(holdfast.OutdatedObject, match=r"Wallet.lines .* version of SQLAlchemy; load it after"):
+        holdfast.lock_in(db, name)
+    assert len(cart.lines) == 1
+    db.expunge(cart)
+    bank.outside("DELETE FROM shop_line WHERE id = 10")
+    with pytest.raises(holdfast.OutdatedObject, match=r"Wallet.lines"):
+        holdfast.lock_in(db, name)
 
-    purse = db.get(Purse, 1, options=[selectinload(Purse.lines.and_(~Entry.paid))])
-    owner = purse.owner
-    bank.outside("UPDATE shop_user SET points = 10")
-    holdfast.lock_in(db, name, refresh=[purse], expire=False)
-    assert (owner.points, len(purse.lines)) == (0, 1)
+
+@only("sqlite3-plain")
+def test_a_collection_from_before_the_import_keeps_its_filter_or_is_refused(bank, db):
+    program = f"""
+from shop_models import *
+from sqlalchemy.ext.horizontal_shard import ShardedSession
+from sqlalchemy.orm import Session, selectinload
+db = Session(create_engine("sqlite:///{Path(bank.url).resolve()}"))
+cart = db.get(Wallet, CART, options=[selectinload(Wallet.lines.and_(~Line.paid))])
+import holdfast
+holdfast.lock_in(db, "cart")"""
+    command, folder = [sys.executable, "-B", "-c", program], Path(__file__).parent
+    done = subprocess.run(command, cwd=folder, capture_output=True, text=True, timeout=PATIENCE, check=False)
+    assert "Wallet.lines (key 3) may be out of date" in done.stderr
+
+
+@one_dialect
+@pytest.mark.parametrize("how", ["selectin", "criteria", "one query each"])
+def test_a_lock_costs_the_same_statements_for_any_number_of_objects(bank, db, name, statements, how):
+    def load(*conditions):
+        criteria = [] if how == "selectin" else [with_loader_criteria(Line, Line.cents < 99)]
+        return db.scalars(select(Wallet).where(*conditions).options(selectinload(Wallet.lines), *criteria)).all()
+
+    bank.outside("INSERT INTO shop_wallet SELECT n, 100 FROM generate_series(4, 60) n")
+    bank.outside("INSERT INTO shop_line SELECT 10 * n, n, 30, false FROM generate_series(4, 60) n")
+    wallets = [load(Wallet.id == pk)[0] for pk in range(1, 61)] if how == "one query each" else load()
+    statements.clear()
+    for wallet in wallets:
+        bank.outside("UPDATE shop_wallet SET balance = balance + 1")
+        holdfast.lock_in(db, name)
+        wallet.balance -= wallet.lines[0].cents
+        db.commit()
+    assert len(statements) <= 7 * 60 and bank.outside("SELECT sum(balance) FROM shop_wallet") == 60 * 130
 
 
 @one_dialect
@@ -242,40 +258,45 @@ def test_a_job_in_an_open_transaction_checks_the_earlier_changes(bank, db, name)
     wallet = db.get(Wallet, 1)
     wallet.balance += 5
     bank.outside(DEBIT)
-    with pytest.raises(holdfast.OutdatedObject), holdfast.once_in(db, name, expire=False):
+    with pytest.raises(holdfast.OutdatedObject), holdfast.once_in(db, name):
         pytest.fail("entered")
 
 
 @one_dialect
-@pytest.mark.parametrize("expire", [True, False])
 @pytest.mark.parametrize("call", ["lock_in", "join", "transaction"])
-def test_a_replica_answers_no_refresh(bank, db, name, call, expire, warnings, monkeypatch):
+def test_a_replica_answers_no_read_under_a_lock(bank, db, name, call):
     class Routing(Session):
         def get_bind(self, mapper=None, clause=None, **options):
             return replica if isinstance(clause, Select) else db.bind
 
     def deposit():
-        wallet.balance += 5
-        assert not warnings()
-        for _ in range(2):
-            routing.scalar(select(User.points))
+        wallet.balance += routing.scalar(select(User.points))
 
-    monkeypatch.setattr("holdfast._guards.checks.session_routing._warned", {})
     with shop_in(SimpleNamespace(dialect="sqlite", driver="sqlite3", url="replica.db")) as replica:
         with Routing(expire_on_commit=False) as routing:
             wallet = routing.get(Wallet, 1)
             routing.commit()
-            bank.outside(DEBIT)
-            CALLS[call](routing, name, deposit, refresh=[wallet], expire=expire)
-    assert balances(bank) == [75, 100] and ["reads User through another bind" in text for text in warnings()] == [True]
+            bank.outside(DEBIT, "UPDATE shop_user SET points = 5")
+            CALLS[call](routing, name, deposit)
+            assert balances(bank) == [75, 100] and routing.scalar(select(User.points)) == 0
 
 
 @one_dialect
-def test_an_object_that_was_loaded_through_another_can_be_named(bank, db, name):
-    line = db.get(Line, 10, options=[selectinload(Line.wallet).selectinload(Wallet.lines)])
-    bank.outside(DEBIT)
-    holdfast.lock_in(db, name, refresh=[line.wallet], expire=False)
-    assert line.wallet.balance == 70 and len(line.wallet.lines) == 2
+@pytest.mark.parametrize("kind", ["binds", "shards"])
+def test_the_objects_of_each_database_are_renewed(bank, db, name, kind):
+    with shop_in(SimpleNamespace(dialect="sqlite", driver="sqlite3", url="other.db")) as other:
+        choosers = {f"{each}_chooser": lambda *_, **__: ["far"] for each in ("shard", "identity", "execute")}
+        shards = {"near": db.bind, "far": other}
+        with (
+            Session(db.bind, binds={User: other})
+            if kind == "binds"
+            else ShardedSession(shards=shards, **choosers) as far
+        ):
+            user = far.get(User, 1)
+            with other.begin() as connection:
+                connection.exec_driver_sql("UPDATE shop_user SET points = 5")
+            holdfast.lock_in(far if kind == "binds" else far.connection(bind_arguments={"shard_id": "near"}), name)
+            assert user.points == 5
 
 
 @one_dialect
@@ -283,7 +304,7 @@ def test_without_autoflush_a_new_object_may_be_incomplete(bank, db, name):
     db.autoflush = False
     wallet = db.get(Wallet, 1)
     db.add(line := Line(id=99, wallet_id=1, paid=False))
-    holdfast.lock_in(db, name, refresh=[wallet], expire=False)
+    holdfast.lock_in(db, name, refresh=[wallet])
     line.cents = wallet.balance
     db.commit()
     assert bank.outside("SELECT cents FROM shop_line WHERE id = 99") == 100
@@ -291,7 +312,7 @@ def test_without_autoflush_a_new_object_may_be_incomplete(bank, db, name):
 
 @one_dialect
 def test_a_retry_keeps_the_check_of_its_caller(bank, db, name):
-    @holdfast.lock(name).transaction(db, refresh=lambda: [wallet], expire=False, retries=1)
+    @holdfast.lock(name).transaction(db, refresh=lambda: [wallet], retries=1)
     def refund():
         tries.append(len(cart.lines))
         wallet.balance += 30
@@ -304,7 +325,7 @@ def test_a_retry_keeps_the_check_of_its_caller(bank, db, name):
     db.commit()
     with pytest.raises(StaleDataError):
         refund()
-    assert tries == [1, 1] and balances(bank) == [100, 100]
+    assert tries == [1] and balances(bank) == [100, 100]
 
 
 @through("asyncpg-session")
@@ -315,24 +336,28 @@ async def test_a_repeated_key_leaves_the_objects_as_they_were(bank, way, name):
             wallet, cart = await db.get(Wallet, 1), await db.run_sync(load_cart)
             await db.commit()
             for _ in range(2):
-                async with holdfast.once_in(db, name, commit=True, refresh=[wallet], expire=False):
+                async with holdfast.once_in(db, name, commit=True, refresh=[wallet]):
                     wallet.balance -= 5
     assert (wallet.balance, len(cart.lines)) == (95, 1)
 
 
-@only("sqlite3-plain")
-def test_the_option_takes_only_a_bool(db):
-    with pytest.raises(TypeError, match="expire= takes True or False"):
-        holdfast.lock_in(db, "a", expire="no")
+@one_dialect
+def test_a_repeated_key_is_no_conflict(bank, db, name):
+    order = db.get(Order, 1)
+    with Session(db.bind) as first, holdfast.once_in(first, name):
+        first.get(Order, 1).state = "refunded"
+    with holdfast.once_in(db, name) as job:
+        assert job.done
+    db.close()
+    assert order.state == "refunded"
 
 
 # Changes that are not flushed
 
 
 @through("-session")
-@pytest.mark.parametrize("expire", [True, False])
 @in_loop
-async def test_a_second_lock_follows_work_under_the_first(bank, way, name, expire):
+async def test_a_second_lock_follows_work_under_the_first(bank, way, name):
     def join(db, name, **options):
         return holdfast.all(name, name + "+").join_async(db, **options)
 
@@ -340,14 +365,14 @@ async def test_a_second_lock_follows_work_under_the_first(bank, way, name, expir
         for lock in holdfast.lock_in_async, join:
             async with opened(bank, way) as db, db.begin():
                 for pk in 1, 2:
-                    await lock(db, f"{name}:{pk}", expire=expire)
+                    await lock(db, f"{name}:{pk}")
                     (await db.get(Wallet, pk)).balance -= 1
     assert balances(bank) == [98, 98]
 
 
 @one_dialect
 @pytest.mark.parametrize("call", ["lock_in", "join"])
-def test_the_default_refuses_such_work_if_its_row_has_changed(bank, db, name, call):
+def test_such_work_is_refused_if_its_row_has_changed(bank, db, name, call):
     holdfast.lock_in(db, name)
     db.get(Wallet, 1).balance -= 5
     bank.outside(DEBIT)
@@ -357,9 +382,8 @@ def test_the_default_refuses_such_work_if_its_row_has_changed(bank, db, name, ca
 
 
 @through("asyncpg-session", "psycopg-session", "aiomysql-session")
-@pytest.mark.parametrize("expire", [True, False])
 @in_loop
-async def test_no_flush_precedes_the_lock(bank, way, name, expire):
+async def test_no_flush_precedes_the_lock(bank, way, name):
     def note(connection, cursor, sql, *_):
         words = "holdfast_lock", "holdfast_begin_work", "holdfast_join", "INSERT INTO shop_line"
         order.extend(word for word in words if word in sql)
@@ -372,29 +396,28 @@ async def test_no_flush_precedes_the_lock(bank, way, name, expire):
                 order = []
                 event.listen(db.bind.sync_engine, "before_cursor_execute", note)
                 db.add(Line(id=pk, wallet_id=1, cents=1, paid=False))
-                await lock(db, name, expire=expire)
+                await lock(db, name)
             assert order[0].startswith("holdfast_") and order[-1] == "INSERT INTO shop_line"
 
 
-def charge_new_lines(lock, wallet, expire):
+def charge_new_lines(lock, wallet):
     def hook(db, *_):
         for line in list(db.new):
-            lock(db, f"wallet:{wallet.id}", refresh=[wallet], expire=expire)
+            lock(db, f"wallet:{wallet.id}", refresh=[wallet])
             wallet.balance -= line.cents
 
     return hook
 
 
 @each_dialect
-@pytest.mark.parametrize("expire", [True, False])
 @pytest.mark.parametrize(
     "lock", [holdfast.lock_in, lambda db, name, **o: holdfast.lock(name).join(db, **o)], ids=["lock_in", "join"]
 )
-def test_a_lock_in_a_hook_of_the_flush(bank, db, lock, expire):
+def test_a_lock_in_a_hook_of_the_flush(bank, db, lock):
     wallet = db.get(Wallet, 1)
     db.commit()
     bank.outside(DEBIT)
-    event.listen(db, "before_flush", charge_new_lines(lock, wallet, expire))
+    event.listen(db, "before_flush", charge_new_lines(lock, wallet))
     db.add_all([Line(id=pk, wallet_id=1, cents=5, paid=False) for pk in (1, 2)])
     db.commit()
     assert balances(bank) == [60, 100]
@@ -407,47 +430,44 @@ async def test_a_hook_of_an_async_session_keeps_a_new_member(bank, way):
         async with opened(bank, way) as db, db.begin():
             wallet = await db.get(Wallet, 1, options=[selectinload(Wallet.lines)])
             bank.outside(DEBIT)
-            event.listen(db.sync_session, "before_flush", charge_new_lines(holdfast.lock_in, wallet, expire=False))
+            event.listen(db.sync_session, "before_flush", charge_new_lines(holdfast.lock_in, wallet))
             wallet.lines.append(Line(id=1, cents=5, paid=False))
     assert balances(bank) == [65, 100] and bank.outside("SELECT wallet_id FROM shop_line WHERE id = 1") == 1
 
 
-# The default
-
-
 @one_dialect
-@pytest.mark.parametrize("call", ["lock_in", "join", "transaction"])
-def test_the_default_warns_once_of_each_harm(bank, db, name, call, warnings):
-    order = db.get(Order, 1)
-    for version, count in (1, 0), (2, 1), (3, 1):
+def test_a_lock_in_the_middle_of_a_flush(bank, db, name):
+    def lock(_mapper, connection, _line):
+        holdfast.lock_in(connection, name)
+
+    wallet, order = db.get(Wallet, 1, options=[selectinload(Wallet.lines)]), db.get(Order, 1)
+    wallet.balance, order.state = 95, "refunded"
+    wallet.lines.append(Line(id=1, cents=5, paid=False))
+    event.listen(Line, "after_insert", lock)
+    try:
         db.commit()
-        bank.outside(f"UPDATE shop_order SET version = {version}")
-        CALLS[call](db, name, lambda: order.state)
-        assert len(warnings()) == count
-    for is_named, count in (True, 1), (False, 2), (False, 2):
-        cart = load_cart(db)
-        db.commit()
-        CALLS[call](db, name, lambda: None, refresh=[cart] * is_named)
-        assert len(warnings()) == count
-    assert "Order with a newer version" in warnings()[0] and "Wallet.lines" in warnings()[1]
-    assert all("expire=False" in text for text in warnings())
+    finally:
+        event.remove(Line, "after_insert", lock)
+    assert balances(bank) == [95, 100] and len(wallet.lines) == 3
 
 
 @one_dialect
-def test_the_join_of_a_connection_sends_one_query_for_each_class(bank, db, name, statements, warnings):
-    lines, wallets = db.scalars(select(Line).options(selectinload(Line.wallet))).all(), db.scalars(select(Wallet)).all()
-    cart = load_cart(db)
-    bank.outside(DEBIT, "UPDATE shop_line SET wallet_id = 1 WHERE id = 20")
-    statements.clear()
-    holdfast.lock(name).join(db.connection())
-    db.close()
-    assert len([sql for sql in statements if "shop_" in sql]) == 2
-    assert sorted(wallet.balance for wallet in wallets) == [70, 100, 100] and len(cart.lines) == 1
-    assert [line.wallet.id for line in lines if line.id == 20] == [1] and "not reloaded" in warnings()[0]
+@pytest.mark.parametrize("has_rival", [False, True])
+def test_an_unflushed_member_survives_unless_a_rival_has_changed_the_collection(bank, db, name, has_rival):
+    cart, db.autoflush = load_cart(db), False
+    cart.lines.append(Line(id=1, cents=5, paid=False))
+    bank.outside(NEW_LINES if has_rival else DEBIT)
+    with pytest.raises(holdfast.OutdatedObject, match=r"Wallet.lines") if has_rival else nullcontext():
+        CALLS["lock_in"](db, name, lambda: None)
+    assert [line.cents for line in cart.lines] == [30, 5]
+    assert bank.outside("SELECT count(*) FROM shop_line WHERE id = 1") == (not has_rival)
+
+
+# Connections
 
 
 @one_dialect
-def test_the_join_of_a_connection_reloads_a_single_child(bank, db, name, statements):
+def test_the_join_of_a_connection_reloads_a_single_child(bank, db, name):
     base = declarative_base()
 
     class Entry(base):
@@ -460,17 +480,17 @@ def test_the_join_of_a_connection_reloads_a_single_child(bank, db, name, stateme
     bank.outside("DELETE FROM shop_line")
     purses = db.scalars(select(Purse).order_by(Purse.id).options(selectinload(Purse.line))).all()
     bank.outside("INSERT INTO shop_line(id, wallet_id, cents, paid) VALUES(7, 1, 7, false)")
-    statements.clear()
     holdfast.lock(name).join(db.connection())
     assert [purse.line and purse.line.id for purse in purses] == [7, None, None]
-    assert len([sql for sql in statements if "shop_" in sql]) == 2
 
 
 @one_dialect
-def test_the_join_of_a_connection_leaves_the_objects_readable(bank, db, name):
-    with db.bind.begin() as connection, Session(connection) as session:
-        user, wallet = session.get(User, 1), session.get(Wallet, 1)
-        holdfast.lock(name).join(connection)
-        connection.exec_driver_sql(DEBIT)
-        assert wallet.balance == 70
-    assert (user.points, wallet.balance) == (0, 70)
+def test_a_transaction_of_a_connection_renews_the_objects_of_its_session(bank, db, name):
+    with db.bind.connect() as connection, Session(connection, expire_on_commit=False) as session:
+        wallet = session.get(Wallet, 1)
+        session.commit()
+        bank.outside(DEBIT)
+        with holdfast.lock(name).transaction(connection):
+            wallet.balance -= 5
+            session.commit()
+    assert balances(bank) == [65, 100] and wallet.balance == 65

@@ -2,11 +2,10 @@
 """Scenes of a Django project that has a query cache or a replica. test_django_reads.py runs each in a process."""
 
 import logging
-import os
 import sys
 import uuid
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing, contextmanager, suppress
+from contextlib import closing, suppress
 
 import django
 import pytest
@@ -176,41 +175,23 @@ def cacheops_under_a_wrapper():
         assert_right(reading)
 
 
-@contextmanager
-def warnings_of_replica(count):
-    said.clear()
-    yield
-    assert len(said) == count and all("db_for_read()" in each for each in said), said
-
-
 def replica():
-    """Each call gets a replica of its own, because the warning comes once."""
-    connections["orders"].cursor().execute("CREATE TABLE orders(id INT)")
+    def read():
+        assert Account.objects.get(pk=1)._state.db == "default" and Order.objects.count() == 0
+
+    connections["orders"].cursor().execute("CREATE TABLE elsewhere(id INT)")
+    Order._meta.db_table = "elsewhere"
     for call in CALLS:
-        alias = os.environ["REPLICA"] = call.__name__
-        connections.settings[alias] = connections.settings["replica"].copy()
-        with warnings_of_replica(0):
-            account = Account.objects.get(pk=1)
-            call(Order.objects.count, [account])  # the orders have a database of their own
-            Account.objects.get(pk=1)
-        with warnings_of_replica(1):
-            call(lambda: (Account.objects.get(pk=1), Account.objects.count()), [])
-        assert f"bank.Account through the alias {alias!r}" in said[0]
-
-
-def guides_router():
-    assert Account.objects.get(pk=1)._state.db == "replica"
-    with warnings_of_replica(0):
-        for call in CALLS:
-            list(refreshing(call)), list(reading(call))
+        call(read, [Account.objects.using("default").get(pk=1)])
+        assert Account.objects.all().db == "replica"
+    assert not said, said
 
 
 class Router:
-    def db_for_read(self, model, **hints):
-        return "orders" if model is Order else os.environ["REPLICA"]
+    """The orders have a database of their own, and are only read."""
 
-    def db_for_write(self, model, **hints):
-        return "orders" if model is Order else "default"
+    def db_for_read(self, model, **hints):
+        return "orders" if model is Order else "replica"
 
 
 if __name__ == "__main__":

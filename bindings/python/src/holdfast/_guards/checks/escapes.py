@@ -90,20 +90,14 @@ def _check_alias(execute: Callable[..., object], sql: object, parameters: object
 def watch_binds(session: Any, engine: object) -> Stop:
     """Watch the session's other connections, until the returned function is called."""
     guarded = vars(session).get(_GUARDED, [])
-    if _GUARDED not in vars(session) and session_routing.may_route(session):
-        _watch_reads(session, guarded)
+    if _GUARDED not in vars(session):
+        session_routing.keep_reads(session, guarded)
     _listen(session, "after_begin", _watch_bind, guarded)
     guarded.append(engine)
     transaction = session.get_transaction()
     for connection, *_ in transaction._connections.values():
         _watch_bind(session, transaction, connection)
     return functools.partial(guarded.remove, engine)
-
-
-def _watch_reads(session: object, guarded: list[Any]) -> None:
-    from sqlalchemy import event
-
-    event.listen(session, "do_orm_execute", functools.partial(session_routing.check_read, guarded))
 
 
 def _listen(target: object, name: str, listener: Callable[..., None], guarded: list[Any]) -> None:

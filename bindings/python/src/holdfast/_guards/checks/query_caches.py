@@ -60,7 +60,7 @@ def _unsent(connection: Any) -> Iterator[None]:
 
 def _check_hit(sender: Any, hit: bool, **_: object) -> None:
     """It still answers for other aliases."""
-    if hit and sender and replica_reads.locked_aliases() and replica_reads.is_locked(sender):
+    if hit and sender and replica_reads.locked_alias_of(sender):
         raise TransactionError(
             f"django-cacheops has answered a read of {sender._meta.label} under a lock, and may lack what the last "
             f"holder has committed; read through the alias {replica_reads.locked_aliases()[-1]!r}"

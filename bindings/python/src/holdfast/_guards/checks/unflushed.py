@@ -59,14 +59,27 @@ def _forget(session: Any, flushed: dict[Any, bool], engine: object) -> None:
             make_transient(state.object) if was_new else session.expire(state.object, state.mapper.column_attrs.keys())
 
 
+def all_sessions() -> list[Any]:
+    module = sys.modules.get("sqlalchemy.orm.session")
+    sessions = (reference() for reference in module._sessions.valuerefs()) if module else ()
+    return [session for session in sessions if session is not None]
+
+
+def _uses(session: Any, connection: Any) -> bool:
+    transaction = session.get_transaction()
+    return bool(transaction and connection in (transaction._connections or ()))
+
+
 def sessions_of(connection: Any) -> Iterator[Any]:
     """A connection does not know its sessions. A sharded session cannot name the bind of a class."""
-    module = sys.modules.get("sqlalchemy.orm.session")
-    for reference in module._sessions.valuerefs() if module else ():
-        session = reference()
-        transaction = session and session.get_transaction()
-        if transaction and connection in (transaction._connections or ()) and not session.connection_callable:
-            yield session
+    return (session for session in all_sessions() if _uses(session, connection) and not session.connection_callable)
+
+
+def sessions_with_objects(connection: Any) -> list[Any]:
+    """Include the sessions that have yet to join the connection's transaction."""
+    return [
+        each for each in all_sessions() if _uses(each, connection) or (each.bind is connection and each.identity_map)
+    ]
 
 
 def _changes(session: Any) -> Changes:

@@ -78,7 +78,6 @@ class Database(ABC):
     placeholder: str | None = "%s"  # None keeps the numbers of PostgreSQL
     pool: object = None  # connections with the same pool lead to the same database
     is_async = False  # of a framework: whether its driver is
-    keeps_objects = False  # whether the call has expire=False
     has_adopted = False  # whether transaction() goes on with one that has only read
     _block_driver: DriverState  # of a framework
 
@@ -154,16 +153,16 @@ class Database(ABC):
         """Load what note_objects() has seen, if it has expired."""
         return
 
-    def take_snapshot(self) -> Any:
-        """Return the values of the loaded objects, or None if no rollback of Holdfast's can expire them."""
+    def take_snapshot(self, objects: Sequence[object]) -> Any:
+        """Return the values of these and all other loaded objects, or None if no rollback can expire them."""
         return None
 
-    def restore_snapshot(self, snapshot: Any, objects: Sequence[object]) -> None:
-        """Give those values back to all but `objects`."""
+    def restore_snapshot(self, snapshot: Any, for_work: bool) -> None:
+        """Give those values back, for the block or after its replay."""
         return
 
-    def refresh(self, objects: Sequence[object], expire: bool) -> None:
-        """Load these objects again. With `expire`, any others are loaded again when they are used."""
+    def refresh(self, objects: Sequence[object], is_replay: bool = False) -> None:
+        """Load these objects again, and all others that the framework knows."""
         if objects:
             raise TypeError("refresh= loads objects of an ORM; pass a Session of SQLAlchemy or a connection of Django")
 
@@ -199,25 +198,13 @@ class Database(ABC):
         """Return the way by which that permission reaches the connection."""
         raise NotImplementedError
 
-    def check_before_lock(self, is_first: bool) -> None:
-        """Raise if an object has changes that a transaction lock would save, and no earlier lock has protected them."""
-        return
-
-    def check_before_join(self, is_first: bool) -> None:
-        """Like check_before_lock(), for a join."""
-        return
-
-    def check_after_lock(self) -> None:
-        """Raise if those two have let a change pass whose object is out of date."""
-        return
-
     def load_under_lock(self, objects: Sequence[object], digests: Sequence[str]) -> None:
         """Like refresh(), after a transaction lock. Changes that were made under the same lock must not vanish."""
-        self.refresh(objects, expire=True)
+        self.refresh(objects)
 
     def load_under_join(self, objects: Sequence[object], stamps: Sequence[str]) -> None:
         """Like load_under_lock(), after a join."""
-        self.refresh(objects, expire=True)
+        self.refresh(objects)
 
     def execute_quietly(self, sql: str) -> Any:
         """Like execute(), but Django's assertNumQueries() does not count it."""

@@ -11,7 +11,7 @@ from typing import Any, NoReturn
 from ..._errors import TransactionError, Unsupported
 from ..._guarded import guarded
 from ..._native import steady_ns
-from ..checks import escapes, query_caches, replica_reads, saves, tenants, unsaved
+from ..checks import escapes, query_caches, replica_reads, saves, tenants
 from ..checks.replica_objects import check_origin
 from ..drivers.attempt import attempt
 from ..drivers.database import Database, Row, first_row, undoing
@@ -185,7 +185,7 @@ class Django(Database):
     def execute_alone(self, sql: str) -> None:
         self.execute(sql)
 
-    def refresh(self, objects: Sequence[Any], expire: bool) -> None:
+    def refresh(self, objects: Sequence[Any], is_replay: bool = False) -> None:
         for instance in objects:
             if not hasattr(instance, "refresh_from_db"):
                 raise TypeError(f"refresh= takes instances of models, not {type(instance).__name__}")
@@ -194,7 +194,7 @@ class Django(Database):
             instance.refresh_from_db(using=self._connection.alias)  # a router might choose a replica
 
     def _watch_objects(self, joins: Joins) -> None:
-        joins.at_end += unsaved.watch(id(joins)), replica_reads.watch(self._connection)
+        joins.at_end.append(replica_reads.watch(self._connection))
         query_caches.pass_by(self._connection)
 
     def load_under_lock(self, objects: Sequence[object], digests: Sequence[str]) -> None:
@@ -202,16 +202,16 @@ class Django(Database):
         self._watch_objects(joins)
         locked_at = min(permission.locked_at[digest] for digest in digests)
         for instance in objects:
-            with unsaved.refreshing(instance, locked_at):
-                self.refresh([instance], expire=True)
+            with saves.refreshing(instance, locked_at):
+                self.refresh([instance])
 
     def load_under_join(self, objects: Sequence[object], stamps: Sequence[str]) -> None:
         joins = self.watch_end(awaited=False)
         self._watch_objects(joins)
         joined_at = min(joins.joined_at.setdefault(stamp, steady_ns()) for stamp in stamps)
         for instance in objects:
-            with unsaved.refreshing(instance, joined_at):
-                self.refresh([instance], expire=True)
+            with saves.refreshing(instance, joined_at):
+                self.refresh([instance])
 
     def watch_escapes(self) -> Callable[[], None]:
         return escapes.watch_aliases(self._connection)

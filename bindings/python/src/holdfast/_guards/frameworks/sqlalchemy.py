@@ -11,9 +11,8 @@ from typing import Any
 
 from ..._errors import TransactionError
 from ..._guarded import guarded
-from ..._metrics.process import this_process
-from ..checks import escapes, saves, session_routing
-from ..checks.unflushed import covering_sessions, sessions_of
+from ..checks import escapes, session_routing
+from ..checks.unflushed import covering_sessions, sessions_of, sessions_with_objects
 from ..checks.versions import check_sqlalchemy
 from ..drivers.async_driver import AsyncDriver
 from ..drivers.attempt import attempt
@@ -215,7 +214,6 @@ class SQLAlchemyConnection(Database):
     pool: Any
     _block: Any  # the transaction or savepoint of the block
     _block_connection: Any
-    _unchecked_call: str | None = None  # if the sessions' changes must be checked after it has its lock
 
     def __init__(self, source: Any) -> None:
         self._source = source
@@ -404,52 +402,20 @@ class SQLAlchemyConnection(Database):
     def sessions(self) -> Iterator[Any]:
         return sessions_of(self._source)
 
-    def check_before_lock(self, is_first: bool) -> None:
-        self._check_changes("lock_in()", is_first)
-
-    def check_before_join(self, is_first: bool) -> None:
-        """A Connection's join leaves such changes alone, so this only warns."""
-        try:
-            self._check_changes("join()", is_first=True)
-        except TransactionError as error:
-            this_process().without_store.log.warning("an update may be lost: %s", error)
-
-    def _check_changes(self, call: str, is_first: bool) -> None:
-        for session in self.sessions():
-            if self.keeps_objects:
-                _objects().keeping.prepare_wait(session)
-            elif is_first:
-                _objects().expiring.refuse_changes(session, call)
-            else:
-                self._unchecked_call = call
-
-    def check_after_lock(self) -> None:
-        call, self._unchecked_call = self._unchecked_call, None
-        for session in self.sessions() if call else ():
-            _objects().expiring.refuse_outdated_changes(session, call)
-
-    def refresh(self, objects: Sequence[object], expire: bool) -> None:
+    def refresh(self, objects: Sequence[object], is_replay: bool = False) -> None:
+        """The connection may be that of a session. Its new objects may be incomplete, so nothing is flushed."""
         if objects:
             raise TypeError(
                 "refresh= loads objects of an ORM, and needs their Session instead of a Connection; if that session "
-                "has only binds, call session.refresh() after the lock"
+                "has only binds, call session.expire() on the objects before the lock"
             )
-        for session in self.sessions() if self.keeps_objects else ():
-            _objects().keeping.load(session, ())
+        for session in sessions_with_objects(self._source):
+            with nullcontext() if session.in_transaction() else closing(session.begin()):
+                self._renew(session, (), is_replay=is_replay)
 
-    def load_under_lock(self, objects: Sequence[object], digests: Sequence[str]) -> None:
-        """The connection may be that of a session, whose new objects may be incomplete."""
-        super().load_under_lock(objects, digests)
-        for session in () if self.keeps_objects else self.sessions():
-            if _objects().values.changed_objects(session):
-                _objects().expiring.load_under_lock(session, ())
-            else:
-                _objects().expiring.load(session, ())
-
-    def load_under_join(self, objects: Sequence[object], stamps: Sequence[str]) -> None:
-        super().load_under_join(objects, stamps)
-        for session in () if self.keeps_objects else self.sessions():
-            _objects().joined.reload_unchanged(session, self.is_async)
+    def _renew(self, session: Any, objects: Sequence[object], **options: bool) -> None:
+        with session_routing.reading_where_locked(session, self._connection().engine):
+            _objects().renewing.renew(session, objects, **options)
 
     def cancel_lock(self) -> None:
         self._source.get_transaction().close()
@@ -577,16 +543,11 @@ class SQLAlchemySession(SQLAlchemyConnection):
     def sessions(self) -> Iterator[Any]:
         yield self._source
 
-    def check_before_join(self, is_first: bool) -> None:
-        self._check_changes("join()", is_first)
-
     def savepoint_without_flush(self) -> AbstractContextManager[None]:
         return SQLAlchemyConnection(self._connection()).savepoint()
 
     def load_under_lock(self, objects: Sequence[object], digests: Sequence[str]) -> None:
-        treatment = _objects().keeping if self.keeps_objects else _objects().expiring
-        with session_routing.reading_where_locked(self._source, objects):
-            treatment.load_under_lock(self._source, objects)
+        self._renew(self._source, objects, may_flush=True)
 
     def load_under_join(self, objects: Sequence[object], stamps: Sequence[str]) -> None:
         self.load_under_lock(objects, stamps)
@@ -615,7 +576,7 @@ class SQLAlchemySession(SQLAlchemyConnection):
         from sqlalchemy.exc import InvalidRequestError
 
         session = self._source
-        expired = [(state.obj(), names) for state, names in self._loaded.items() if names and state.expired]
+        expired = [(state.obj(), lost) for state, names in self._loaded.items() if (lost := names - state.dict.keys())]
         if not expired or (session.expire_on_commit and not session.in_transaction()):  # as after the first call
             return
         with nullcontext() if session.in_transaction() else closing(session.begin()):
@@ -623,18 +584,12 @@ class SQLAlchemySession(SQLAlchemyConnection):
                 with suppress(InvalidRequestError):  # the object or its row is gone
                     session.refresh(instance, names)
 
-    def take_snapshot(self) -> Any:
-        return None if self._source.in_transaction() else _objects().values.Snapshot(self._source)
+    def take_snapshot(self, objects: Sequence[object]) -> Any:
+        return _objects().values.Snapshot(self._source, objects)
 
-    def restore_snapshot(self, snapshot: Any, objects: Sequence[object]) -> None:
-        snapshot.restore(self._source, objects)
+    def restore_snapshot(self, snapshot: Any, for_work: bool) -> None:
+        if for_work or not self._source.expire_on_commit:  # a replay ends as the job's first run has
+            snapshot.restore(self._source, for_work)
 
-    def refresh(self, objects: Sequence[object], expire: bool) -> None:
-        with session_routing.reading_where_locked(self._source, objects):
-            if self.keeps_objects:
-                _objects().keeping.load(self._source, objects)
-            else:
-                _objects().expiring.load(self._source, objects, expire)
-
-    def check_saves(self) -> Callable[[], None]:
-        return saves.watch(self._source)
+    def refresh(self, objects: Sequence[object], is_replay: bool = False) -> None:
+        self._renew(self._source, objects, is_replay=is_replay)

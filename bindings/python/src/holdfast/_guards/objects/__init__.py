@@ -1,13 +1,16 @@
 # SPDX-License-Identifier: MIT
-"""What a lock does to the objects that a session of SQLAlchemy has loaded before it.
+"""After a lock, each earlier object of a session has the values that a new query would give it.
 
-    keeping.py    expire=False: the objects keep their values, and the first write to each is checked
-    expiring.py   the default: all objects are expired
-    joined.py     the default of a join on the session's Connection
+    renewing.py    the steps; start here
+    conflicts.py   compares objects with their rows
+    filters.py     repeats the query of a relationship; only this file uses private members of SQLAlchemy
+    values.py      remembers the values that objects have loaded
 
-The other modules serve these three. All of them import SQLAlchemy, so import this package only when it is needed.
+They all import SQLAlchemy's ORM, and listen to it from the import of this package on.
 """
 
-from . import expiring, joined, keeping, values
+from . import filters, renewing, values
 
-__all__ = ["expiring", "joined", "keeping", "values"]
+values.listen()
+filters.listen()
+renewing.listen()

@@ -3,125 +3,127 @@
 
 from __future__ import annotations
 
-import pickle
-from collections.abc import Collection
-from contextlib import suppress
-from copy import deepcopy
+from collections.abc import Collection, Iterable, Sequence
 from functools import lru_cache
-from typing import Any, NamedTuple
-from weakref import WeakKeyDictionary
+from typing import Any
 
-from sqlalchemy import inspect, types
+from sqlalchemy import event, inspect, types
+from sqlalchemy.orm import Mapper
 from sqlalchemy.orm.attributes import set_committed_value
 
+from ..support.values import CONSTANTS, are_equal, copy_of
+from . import filters
+
 UNKNOWN = object()
+_COPIES = "_holdfast_copies"  # an attribute of an object's state
 _MUTABLE_TYPES = (types.Indexable, types.TypeDecorator, types.UserDefinedType)
 
 
-class _Copy(NamedTuple):
-    original: object
-    value: object
-
-
-_copies: WeakKeyDictionary[Any, dict[str, _Copy]] = WeakKeyDictionary()  # by the state of their object
-
-
-def are_equal(one: object, other: object) -> bool:
-    """This also works for NaN, for arrays, and for objects without a comparison of their own."""
-    with suppress(Exception):
-        if one == other:
-            return True
-    with suppress(Exception):
-        return pickle.dumps(one) == pickle.dumps(other)
-    return False
+def listen() -> None:
+    event.listen(Mapper, "load", lambda state, _: keep_copies(state), raw=True)
+    event.listen(Mapper, "refresh", lambda state, _, names: keep_copies(state, names), raw=True)
+    event.listen(Mapper, "refresh_flush", lambda state, _, names: keep_copies(state, names), raw=True)
+    event.listen(Mapper, "expire", keep_copies, raw=True)
+    event.listen(Mapper, "after_insert", _note_inserted, raw=True)
+    event.listen(Mapper, "after_update", lambda _, __, state: keep_copies(state, assigned(state)), raw=True)
 
 
 @lru_cache(maxsize=1024)
-def mutable_columns(mapper: Any) -> list[str]:
-    """Return the names of those whose values may be changed in place, such as JSON."""
+def _mutable_columns(mapper: Any) -> list[str]:
     return [each.key for each in mapper.column_attrs if isinstance(each.columns[0].type, _MUTABLE_TYPES)]
 
 
-def copy_mutable(state: Any) -> None:
-    """Keep the loaded values of such columns for loaded_value()."""
-    for name in mutable_columns(state.mapper):
-        if name not in state.dict or (state.modified and name not in state.unmodified):
-            continue
-        value, copies = state.dict[name], _copies.setdefault(state, {})
-        if name not in copies or copies[name].original is not value or not are_equal(copies[name].value, value):
-            copies.pop(name, None)
-            with suppress(Exception):  # it cannot be copied
-                copies[name] = _Copy(value, deepcopy(value))
+def _copies_now(state: Any, names: Iterable[str]) -> dict[str, Any]:
+    values = state.dict
+    return {name: None if type(values.get(name)) in CONSTANTS else copy_of(values[name]) for name in names}
 
 
-def changed_in_place(state: Any) -> list[str]:
-    """Return the columns whose loaded values are lost, because they were changed before any copy was made."""
-    changed = [name for name in mutable_columns(state.mapper) if name not in state.unmodified]
-    return [name for name in changed if loaded_value(state, name) is UNKNOWN]
+def keep_copies(state: Any, names: Collection[str] | None = None) -> None:
+    """Note that these attributes agree with the row. A value such as JSON may later be changed in place."""
+    if (mutable := _mutable_columns(state.mapper)) or copies(state):
+        kept = {} if names is None else {name: copy for name, copy in copies(state).items() if name not in names}
+        new = _copies_now(state, (name for name in mutable if names is None or name in names))
+        setattr(state, _COPIES, {**kept, **{name: copy for name, copy in new.items() if copy}})
 
 
-def assume_loaded(state: Any, name: str, value: object) -> None:
-    """Let loaded_value() return this for such a column."""
-    _copies.setdefault(state, {})[name] = _Copy(state.dict.get(name), value)
+def _note_inserted(_mapper: object, _connection: object, state: Any) -> None:
+    """A column that has got no value is not loaded, but its attribute is None."""
+    keep_copies(state)
+    unset = set(state.mapper.column_attrs.keys()).difference(state.dict, state.expired_attributes)
+    setattr(state, _COPIES, {**copies(state), **dict.fromkeys(unset, type(None))})
 
 
-def forget_copies(state: Any) -> None:
-    """Call this when the object is written."""
-    _copies.pop(state, None)
+def copies(state: Any) -> dict[str, Any]:
+    return getattr(state, _COPIES, {})
+
+
+def assigned(state: Any) -> Collection[str]:
+    """An assignment of the loaded value counts too, because the row may have another value by now."""
+    return set(state.mapper.attrs.keys()) - state.unmodified if state.modified else ()
 
 
 def loaded_value(state: Any, name: str) -> object:
-    """Return the value of a column before its unflushed change, or UNKNOWN."""
-    recorded = state.attrs[name].history.non_added()
-    copy = _copies.get(state, {}).get(name)
-    if copy and copy.original is (recorded[0] if recorded else state.dict.get(name)):
-        return copy.value
-    return recorded[0] if recorded else UNKNOWN
-
-
-def changed_objects(session: Any) -> list[Any]:
-    """Return those that have a row, and changes that are not flushed."""
-    return list(filter(session.is_modified, session.dirty)) if session.identity_map.check_modified() else []
-
-
-def has_key(state: Any) -> list[Any]:
-    """Return the conditions that find the object's row."""
-    return [column == value for column, value in zip(state.mapper.primary_key, state.identity)]
-
-
-def loaded_states(session: Any) -> list[Any]:
-    return [state for state in session.identity_map.all_states() if not state.expired]
+    """Return the value of a column before its unsaved change, or UNKNOWN."""
+    if copy := copies(state).get(name):
+        return copy()
+    return next(iter(state.attrs[name].history.non_added()), UNKNOWN)
 
 
 class Snapshot:
-    """The values of an idle session's objects. A rollback expires them, and a reload would hide a rival's change."""
+    """The objects of a session. A rollback of Holdfast's expires them, which would lose versions, filters and edits."""
 
-    def __init__(self, session: Any) -> None:
-        self._values = {state: _values_of(state) for state in loaded_states(session)}
+    def __init__(self, session: Any, objects: Sequence[object]) -> None:
+        states = session.identity_map.all_states()
+        for named in (inspect(each, raiseerr=False) for each in objects):
+            if getattr(named, "detached", False):
+                states += named, *(state for _, _, state, _ in named.mapper.cascade_iterator("save-update", named))
+        self._objects = {state: _Saved(state) for state in states if state.has_identity and not state.expired}
 
-    def restore(self, session: Any, objects: Collection[object]) -> None:
-        """Give the objects that have expired their values back, except `objects`."""
-        skipped = {inspect(instance, raiseerr=False) for instance in objects}
-        for state, (values, copies) in self._values.items():
-            if not state.expired or state in skipped or state.session is not session or state.object is None:
-                continue
-            for name, value in values.items():
-                is_intact = name not in copies or are_equal(copies[name].value, value)
-                if is_intact and (name in state.mapper.column_attrs or name in state.mapper.relationships):
-                    set_committed_value(state.object, name, value)
-
-
-def _values_of(state: Any) -> tuple[dict[str, Any], dict[str, _Copy]]:
-    copy_mutable(state)
-    return {**state.dict, **collections_in(state)}, dict(_copies.get(state, ()))
+    def restore(self, session: Any, for_work: bool) -> None:
+        """Unless `for_work`, the session must stay idle, so the objects get no unsaved changes."""
+        restored = [(state, state.object) for state in self._objects if state.expired and state.session is session]
+        for step in (_Saved.restore, _Saved.change_again) if for_work else (_Saved.restore,):
+            for state, instance in restored:
+                if instance is not None:
+                    step(self._objects[state], state)
 
 
-def collections_in(state: Any) -> dict[str, list[object]]:
-    """Return the members of each collection that is loaded."""
-    loaded = {name: state.dict[name] for name in collections_of(state.mapper) if name in state.dict}
-    return {name: list(each.values() if isinstance(each, dict) else each) for name, each in loaded.items()}
+class _Saved:
+    def __init__(self, state: Any) -> None:
+        mapper, values, changed = state.mapper, state.dict, assigned(state)
+        self._values = {name: values[name] for name in mapper.column_attrs.keys() if name in values}  # noqa: SIM118
+        self._values.update({each.key: _plain(each, values[each.key]) for each in filters.relationships_in(state)})
+        self._loaded = {name: state.attrs[name].history.non_added() for name in changed if name in self._values}
+        self._contents = _copies_now(state, _mutable_columns(mapper))
+        self._copies, self._filters = copies(state), filters.noted(state)
+
+    def _is_edited(self, name: str) -> bool:
+        return bool((content := self._contents.get(name)) and not are_equal(content(), self._values[name]))
+
+    def restore(self, state: Any) -> None:
+        for name, value in self._values.items():
+            if getattr(state.mapper.attrs[name], "uselist", False):
+                set_committed_value(state.object, name, self._loaded.get(name, filters.members_of(value)))
+            elif not self._is_edited(name):
+                for old in self._loaded.get(name, [value]):
+                    set_committed_value(state.object, name, old)
+        setattr(state, _COPIES, {name: copy for name, copy in self._copies.items() if not self._is_edited(name)})
+        filters.note_again(state, self._filters)
+
+    def change_again(self, state: Any) -> None:
+        """Only an assignment lets a type such as MutableDict watch its value."""
+        for name, value in self._values.items():
+            if self._is_edited(name):
+                setattr(state.object, name, self._contents[name]())
+                if name not in self._loaded:
+                    set_committed_value(state.object, name, state.dict[name])
+            elif name in self._loaded:
+                setattr(state.object, name, value)
+        setattr(state, _COPIES, self._copies)
 
 
-@lru_cache(maxsize=1024)
-def collections_of(mapper: Any) -> list[str]:
-    return [each.key for each in mapper.relationships if each.uselist]
+def _plain(relationship: Any, value: Any) -> object:
+    """Return a copy of a collection."""
+    if not relationship.uselist:
+        return value
+    return dict(value) if isinstance(value, dict) else set(value) if isinstance(value, set) else list(value)

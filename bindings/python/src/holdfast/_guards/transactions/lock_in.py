@@ -171,8 +171,6 @@ class Locking:
         permission = await flow.call(self._find_permission, for_block)
         locked = permission.digests if permission else set()
         is_new = bool(set(self._digests).difference(map(digest_in, stamps)) - locked)
-        if is_new:
-            await flow.call(self._database.check_before_lock, not (stamps or locked))
         if is_new and not self._is_counted:
             self._is_counted = True
             flow.meter.begin_wait(self, self._names)
@@ -184,7 +182,6 @@ class Locking:
             await self._raise_if_schema_error(error)
             await flow.call(self._explain, error)
         flow.meter.end_wait(self, was_contest=True)
-        await flow.call(self._database.check_after_lock)  # before the confirmation, so that a second call checks too
         if permission and self._entry:
             permission.confirm(self._entry, self._digests)
         if is_new and not self._is_bare:

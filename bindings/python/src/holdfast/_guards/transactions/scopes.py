@@ -13,7 +13,6 @@ from ..._errors import Mismatch, SerializationFailure, TransactionError
 from ..._options import now_ms
 from ..._result import Outcome, for_database, why_lost
 from .. import doubt
-from ..checks import saves
 from ..drivers.database import Row
 from ..drivers.driver_state import DriverState
 from ..refusals import is_timeout
@@ -66,8 +65,7 @@ class _Scope(Generic[T]):
         self._is_entered = True
         try:
             value = await self._open()
-            if saves.is_enabled:
-                self._stop_checks = flow.database.check_saves()
+            self._stop_checks = flow.database.check_saves()
             flow.begin_block()
             await flow.sweep_later()
             return value
@@ -141,7 +139,7 @@ class Guarded(_Scope[Any]):
         flow.start(self._lock)
         flow.use_pipelines()
         await flow.begin(self._open_bracket, self._stamps)
-        await flow.load(expire=True)
+        await flow.load()
         return self._lock
 
     async def _close(self) -> None:
@@ -187,7 +185,7 @@ class _OfJob(_Scope[Job]):
             flow.database.note_objects()
         with self._around_rollback:
             await flow.end(Discard())
-        flow.restore_snapshot()
+        flow.restore_snapshot(for_work=False)
         if flow.awaited:
             await flow.call(flow.database.restore_objects)
 
@@ -204,7 +202,7 @@ class OnceInStore(_OfJob[Job]):
         self._mark = self._mark.under(await self._flow.call(self._flow.database.key_prefix, self._mark.key))
         await self._flow.begin(self._opening)
         self._note_start()
-        await self._flow.load(expire=True)
+        await self._flow.load(self._job.done)
         return self._job
 
     async def _opening(self) -> None:
@@ -261,8 +259,7 @@ class OnceInDatabase(_OfJob[Job]):
         await self._begin()
         self._has_opened = True
         self._note_start()
-        if flow.objects or self._stamps or flow.database.keeps_objects:
-            await flow.load(expire=bool(self._stamps))
+        await flow.load(self._job.done)
         return self._job
 
     async def _joins(self) -> bool:
@@ -281,8 +278,8 @@ class OnceInDatabase(_OfJob[Job]):
         if flow.is_nested:
             if not isinstance(flow.database, DriverState):
                 await flow.call(flow.database.renew_snapshot)  # a lock inside the block could no longer do that
-            if flow.database.keeps_objects:  # a session's savepoint flushes, and those writes need their check too
-                await flow.call(flow.database.refresh, (), False)
+            if flow.database.has_changes():  # a session's savepoint flushes them, so they are checked first
+                await flow.load()
             return await flow.begin_nested(self._opening)
         if self._any_run and self._stamps and flow.database.dialect != "sqlite" and not flow.is_enclosed:
             with suppress(Discard):

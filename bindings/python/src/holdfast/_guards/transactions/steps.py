@@ -18,7 +18,6 @@ from ..._metrics.meter import Meter
 from ..._options import FOREVER, Deadline, now_ms
 from .. import take_over
 from ..adapters import database_of, for_async_with
-from ..checks import saves
 from ..drivers.database import Row
 from ..drivers.driver_state import DriverState
 from ..drivers.mysql_keep_alive import KeepAlive
@@ -90,7 +89,7 @@ class Flow:
     _unused_ms: int | None = None  # what was left of the limit when the block began
     _waits_for_itself = False
     _looks_later = False  # whether a join on MySQL has asked for take-over
-    snapshot: Any = None  # with expire=False: the values that the objects had before a call with its own transaction
+    snapshot: Any = None  # the values that the objects had before the call
     stamps: Sequence[str] = ()  # those that the block has guarded
     has_begun_block = False
     is_nested = False  # whether the block is a savepoint in a transaction that was already open
@@ -103,18 +102,15 @@ class Flow:
         meter: Meter,
         db: Any,
         refresh: Iterable[object],
-        expire: bool,
         limit_ms: int,
         awaited: bool,
         retrying: bool = False,
     ) -> None:
         if type(refresh) is not tuple and not isinstance(refresh, Iterable):
             raise TypeError(f"refresh= takes a list of objects, not {type(refresh).__name__}")
-        if not isinstance(expire, bool):
-            raise TypeError(f"expire= takes True or False, not {type(expire).__name__}")
         self.caller, self.meter, self.awaited = caller, meter, awaited
         self.database, self.call = database_of(db, awaited)
-        self.objects, self.database.keeps_objects = tuple(refresh), not expire
+        self.objects = tuple(refresh)
         self.grants: list[Grant] = []  # of the call's locks
         self.holder: tuple[Any, Grant] | None = None  # the block's lock, and its grant
         self.before_close: list[Callable[[], Awaitable[None]]] = []  # these follow a block that has not raised
@@ -139,8 +135,7 @@ class Flow:
 
     async def end_reading(self) -> None:
         """End a transaction that a read has begun, such as that of a login."""
-        if await self.call(self.database.end_reading) and self.database.keeps_objects:
-            self.snapshot = self.database.take_snapshot()
+        await self.call(self.database.end_reading)
 
     def keeping_alive(self) -> KeepAlive:
         """Surround the wait for a store's lock with this."""
@@ -215,10 +210,6 @@ class Flow:
         joined = [stamp for hold in joins.holds for stamp in hold.stamps.values()] if joins else []
         return joined + [stamp for flow in self.enclosing() for stamp in flow.stamps]
 
-    def has_any_lock(self) -> bool:
-        joins = self.database.joins()
-        return bool(self.guarded_stamps() or (joins and joins.permission and joins.permission.digests))
-
     # Joins
 
     def holds(self, keys: Iterable[object]) -> dict[object, Any]:
@@ -237,7 +228,6 @@ class Flow:
         stamps = [*stamps, *new.stamps.values()] if new else stamps
         await self.call(database.renew_snapshot)
         await self._guard_inside(stamps)
-        await self.call(database.check_after_lock)
         if database.dialect == "mysql":
             await self._permit(sorted(stamps))
         await self.call(database.load_under_join, self.objects, stamps)
@@ -254,9 +244,7 @@ class Flow:
         joins = self.database.watch_end(self.awaited)
         if self.database.dialect == "postgresql" and not self._is_in_own_transaction():  # whose close is the proof
             joins.needs_proof = True
-        if saves.is_enabled:
-            joins.at_end.append(self.database.check_saves())
-        joins.at_end.append(self.database.watch_escapes())
+        joins.at_end += self.database.check_saves(), self.database.watch_escapes()
 
     def _is_in_own_transaction(self) -> bool:
         return any(not (flow.is_nested or flow.is_enclosed) for flow in self.enclosing())
@@ -455,15 +443,18 @@ class Flow:
             f"for a row that this one has{'' if self.database.dialect == 'sqlite' else advice}"
         )
 
-    def load(self, expire: bool) -> Awaitable[None]:
+    async def load(self, is_replay: bool = False) -> None:
         """An object that was loaded before the guard has old values."""
-        self.restore_snapshot()
-        return self.call(self.database.refresh, self.objects, expire)
+        if not self.is_nested:
+            self.restore_snapshot(for_work=True)
+        await self.call(self.database.refresh, self.objects, is_replay)
+        if is_replay:
+            self.snapshot = self.database.take_snapshot(())
 
-    def restore_snapshot(self) -> None:
+    def restore_snapshot(self, for_work: bool) -> None:
         """The program has not asked for the rollback of an opening, of a failed try or of a repeated job."""
         if self.snapshot:
-            self.database.restore_snapshot(self.snapshot, self.objects)
+            self.database.restore_snapshot(self.snapshot, for_work)
 
     # Statements
 

@@ -16,7 +16,7 @@ from django.urls import path
 
 import holdfast
 
-pytestmark = pytest.mark.usefixtures("holdfast_store", "holdfast_check_saves")
+pytestmark = pytest.mark.usefixtures("holdfast_store")
 
 if not admin.site.is_registered(Account):
     runpy.run_path("admin.py")  # of docs/guide/frameworks.md

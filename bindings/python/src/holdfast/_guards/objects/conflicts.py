@@ -1,0 +1,137 @@
+# SPDX-License-Identifier: MIT
+"""Compares objects with their rows, and tells a conflict from a difference that a reload may mend."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from functools import lru_cache
+from typing import Any, NoReturn, Optional
+
+from sqlalchemy import cast, literal, select, types
+from sqlalchemy.orm.exc import StaleDataError
+from sqlalchemy.orm.interfaces import MANYTOONE
+
+from ..._errors import OutdatedObject
+from ..support.values import are_equal, is_time_of_visit
+from . import filters, values
+
+UNSAVED = "has an unsaved change, and has changed in the database too; make that change after the lock"
+
+Differences = dict[Any, Optional[dict[str, object]]]  # by state: the row's values that are new, or None if it is gone
+
+
+class Conflict(OutdatedObject, StaleDataError):  # type: ignore[misc]
+    """Programs already catch SQLAlchemy's own exception for a new version and for a deleted row."""
+
+
+def refuse(state: Any, problem: str, name: str = "") -> NoReturn:
+    subject = ".".join(filter(None, (state.class_.__name__, name)))
+    raise Conflict(
+        f"{subject} (key {', '.join(map(repr, state.identity))}) {problem}. Roll back, and repeat the work from its "
+        "first read. If the cause is your own SQL, call session.refresh() or session.expunge() after that SQL"
+    )
+
+
+def batches(pairs: Iterable[tuple[Any, Any]]) -> Iterator[tuple[Any, list[Any]]]:
+    """Yield the states that can share a query. Each comes with its kind, which must be the same for all of them."""
+    groups = defaultdict(list)
+    for kind, state in pairs:
+        groups[kind, state.mapper, state.identity_token].append(state)
+    for (kind, *_), states in groups.items():
+        size = 10_000 if len(states[0].identity) == 1 else 1000  # below each server's limits
+        yield from ((kind, states[start : start + size]) for start in range(0, len(states), size))
+
+
+def _connection_of(session: Any, state: Any) -> Any:
+    shard = {} if state.identity_token is None else {"shard_id": state.identity_token}
+    return session.connection(bind_arguments={"mapper": state.mapper, **shard})
+
+
+@lru_cache(maxsize=1024)
+def column_names(mapper: Any) -> list[str]:
+    key = [each.key for each in filters.key_of(mapper)]
+    return [each.key for each in mapper.column_attrs if each.key not in key and not filters.is_expression(each)]
+
+
+def version_name(mapper: Any) -> str | None:
+    return None if mapper.version_id_col is None else mapper.get_property_by_column(mapper.version_id_col).key
+
+
+def find(session: Any, states: Sequence[Any]) -> Differences:
+    """The application's hooks do not see these queries, so a row that they hide does not seem to be gone."""
+    found: Differences = {}
+    for _, group in batches((None, state) for state in states):
+        mapper, loaded = group[0].mapper, {name for state in group for name in (*state.dict, *values.copies(state))}
+        key, names = filters.key_of(mapper), [name for name in column_names(mapper) if name in loaded]
+        query = select(*key, *(getattr(mapper.class_, name) for name in names)).select_from(mapper)
+        result = _connection_of(session, group[0]).execute(query.where(filters.is_among(key, group)))
+        rows = {row[: len(key)]: row[len(key) :] for row in result.all()}
+        for state in group:
+            if (row := rows.get(state.identity)) is None:
+                row = _row_by_key(session, state, query, key)
+            if row is None or (new := _new_values(state, names, row)):
+                found[state] = None if row is None else new
+    return found
+
+
+def _row_by_key(session: Any, state: Any, query: Any, key: list[Any]) -> Any:
+    """A key that the program has assigned may differ from its stored form, as a string does from a UUID."""
+    row = _connection_of(session, state).execute(query.where(filters.is_among(key, [state]))).first()
+    return row and row[len(key) :]
+
+
+def _new_values(state: Any, names: list[str], row: tuple[object, ...]) -> dict[str, object]:
+    if not (state.modified or values.copies(state)) and are_equal(tuple(map(state.dict.get, names)), row):
+        return {}
+    loaded = ((name, values.loaded_value(state, name), new) for name, new in zip(names, row))
+    return {name: new for name, old, new in loaded if old is not values.UNKNOWN and not are_equal(old, new)}
+
+
+def unsaved_columns(state: Any) -> set[str]:
+    """Include those that were edited in place, and the foreign keys that the flush will set."""
+    mapper, names = state.mapper, set(values.assigned(state))
+    for each in mapper.relationships:
+        if each.key in names and each.direction is MANYTOONE:
+            names.update(mapper.get_property_by_column(column).key for column in each.local_columns)
+    return names | {name for name, copy in values.copies(state).items() if not are_equal(copy(), state.dict.get(name))}
+
+
+def check(session: Any, state: Any, new: dict[str, object], is_named: bool) -> None:
+    """Raise for a new version, and for an unsaved change that would overwrite a rival's."""
+    version = version_name(state.mapper)
+    if version in new and not is_named and not _is_same(session, state, version, new[version]):
+        refuse(state, "has a new version; if the work checks that object only after the lock, pass it as refresh=[...]")
+    for name in sorted(unsaved_columns(state).intersection(new)):
+        own = state.dict.get(name)
+        is_blind = hasattr(own, "compile") or is_time_of_visit(values.loaded_value(state, name), own, new[name])
+        if not is_blind and not _is_same(session, state, name, new[name]):
+            refuse(state, UNSAVED, name)
+
+
+def _is_same(session: Any, state: Any, name: str, new: object) -> bool:
+    """A value that the program has written itself may differ from its stored form, so the server converts it."""
+    kind, old = state.mapper.attrs[name].columns[0].type, values.loaded_value(state, name)
+    if isinstance(_basic(kind), types.CHAR) and isinstance(old, str) and isinstance(new, str):
+        return old.rstrip(" ") == new.rstrip(" ")
+    if old is None:
+        return False
+    connection, value = _connection_of(session, state), literal(old, kind)
+    return are_equal(connection.scalar(select(cast(value, kind) if _can_cast(connection, kind) else value)), new)
+
+
+def _can_cast(connection: Any, kind: Any) -> bool:
+    """Return whether the server's CAST converts a value as a column of this type does."""
+    basic, dialect = _basic(kind), connection.dialect.name
+    if dialect == "postgresql":
+        return not isinstance(basic, types.NullType)
+    if isinstance(basic, (types.Integer, types.String)):
+        return not isinstance(basic, types.Enum)
+    has_scale = isinstance(basic, types.Numeric) and basic.scale is not None
+    return dialect != "sqlite" and (
+        has_scale or isinstance(basic, (types.Float, types.DateTime, types.Date, types.Time))
+    )
+
+
+def _basic(kind: Any) -> Any:
+    return _basic(kind.impl) if isinstance(kind, types.TypeDecorator) else kind

@@ -1,0 +1,195 @@
+# SPDX-License-Identifier: MIT
+"""Gives a session's objects the values of their rows, in place. Each query covers all objects of a class."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+from contextlib import nullcontext, suppress
+from typing import Any
+from weakref import WeakKeyDictionary
+
+from sqlalchemy import event, inspect
+from sqlalchemy.exc import InvalidRequestError
+from sqlalchemy.orm import Mapper, Session, selectinload
+from sqlalchemy.orm.attributes import set_committed_value
+from sqlalchemy.orm.interfaces import MANYTOONE
+
+from . import conflicts, filters, values
+from .conflicts import Differences, batches, refuse
+
+_DELETED = "has lost its row, which was deleted after the object was loaded"
+_UNREPEATABLE = (
+    "may be out of date, and Holdfast cannot repeat the query that has loaded it, as with contains_eager() or this "
+    "version of SQLAlchemy; load it after the lock"
+)
+
+_added: WeakKeyDictionary[Any, set[Any]] = WeakKeyDictionary()  # by transaction: the states that came after its lock
+_written: WeakKeyDictionary[Any, set[Any]] = WeakKeyDictionary()  # by session: those that its running flush has sent
+
+
+def renew(session: Any, objects: Sequence[object], may_flush: bool = False, is_replay: bool = False) -> None:
+    """`objects` may have new versions. The replay of a job writes nothing, so nothing conflicts with it."""
+    named = {_attach(session, each) for each in objects}
+    _added[session.get_transaction()], written = set(), _written.get(session, ())
+    states = [each for each in session.identity_map.all_states() if each in named or each.modified or not each.expired]
+    alive = {state: each for state in states if (each := state.object) is not None and state not in written}
+    if not alive and not may_flush:
+        return
+    with session.no_autoflush:
+        found = conflicts.find(session, list(alive))
+        if not is_replay:
+            _refuse_conflicts(session, alive, found, named)
+        _load_columns(session, found, named.intersection(alive))
+    if may_flush and (session.autoflush or (objects and any(map(session.is_modified, session.dirty)))):
+        _flush(session)  # as a query would
+    gone = {state for state, new in found.items() if new is None}
+    if not written:  # a query would find rows whose objects the flush has yet to register
+        with session.no_autoflush, suppress(conflicts.Conflict) if is_replay else nullcontext():
+            _load_related(session, [state for state in alive if state.persistent and state not in gone], found)
+    for state in () if is_replay else gone:
+        session.expire(alive[state])  # its next use fails, and get() returns None
+
+
+def _attach(session: Any, instance: object) -> Any:
+    state = inspect(instance, raiseerr=False)
+    if not (getattr(state, "has_identity", False) or getattr(state, "pending", False)):
+        raise TypeError(f"refresh= takes mapped objects that have a row, which this {type(instance).__name__} is not")
+    if state.session is not session:
+        session.add(instance)
+    return state
+
+
+def _flush(session: Any) -> None:
+    """No second flush works inside a hook of the first. Only the message tells that."""
+    try:
+        session.flush()
+    except InvalidRequestError as error:
+        if "already flushing" not in str(error):
+            raise
+
+
+def _refuse_conflicts(session: Any, states: Collection[Any], found: Differences, named: Collection[Any]) -> None:
+    """A deleted member only leaves its collection, unless the work is known to depend on it."""
+    gone = {state for state, new in found.items() if new is None}
+    unversioned = {state for state in gone if not conflicts.version_name(state.mapper)}
+    members = set(_members_among(unversioned, [state for state in states if state not in gone])) if gone else ()
+    for state, new in found.items():
+        if new is not None:
+            conflicts.check(session, state, new, state in named)
+        elif state not in members or state in named or state.modified or state.object in session.deleted:
+            refuse(state, _DELETED)
+
+
+def _members_among(states: set[Any], owners: list[Any]) -> Iterator[Any]:
+    loaded = [(owner, each) for owner in owners for each in filters.relationships_in(owner)]
+    children = [child for owner, each in loaded if each.direction is not MANYTOONE for child in _loaded(owner, each)]
+    if members := states.intersection(inspect(child) for child in children):
+        yield from members
+        yield from _members_among(states - members, list(members))
+
+
+def _load_columns(session: Any, found: Differences, named: Collection[Any]) -> None:
+    """Only a query tells composites, mutable types and the application's listeners of the new values."""
+    old = {state: sorted(new.keys() - conflicts.unsaved_columns(state)) for state, new in found.items() if new}
+    for state in named:
+        if state.expired and not state.modified and state not in found:
+            session.refresh(state.object)
+            filters.note_first_options(state)
+        elif found.get(state, {}) is not None:
+            expired = state.expired_attributes.intersection(conflicts.column_names(state.mapper)) - state.dict.keys()
+            old[state] = [*old.get(state, ()), *(name for name in expired if not state.mapper.attrs[name].deferred)]
+    for names, group in batches((tuple(names), state) for state, names in old.items() if names):
+        for state in group:
+            session.expire(state.object, names)
+        with filters.unloading(group):
+            filters.query_of(session, group, names).all()
+        for state in group:
+            if missing := [name for name in names if name not in state.dict]:  # a hook has hidden its row
+                session.refresh(state.object, missing)
+
+
+def _load_related(session: Any, states: list[Any], found: Differences) -> None:
+    due = []
+    for state in states:
+        expressions = [each for name in filters.noted(state) if (each := state.mapper.column_attrs.get(name))]
+        for attribute in *filters.relationships_in(state), *(each for each in expressions if each.key in state.dict):
+            how = filters.filter_of(state, attribute)
+            if how is not filters.NEVER_LOADED and not _has_same_parent(state, attribute):
+                due.append(((attribute, how is filters.UNKNOWN, how.key or id(how.statement)), state))
+    for (attribute, *_), group in batches(due):
+        _load_attribute(session, group, attribute, found)
+
+
+def _has_same_parent(state: Any, attribute: Any) -> bool:
+    """Return whether this is a reference that still agrees with its foreign key, and so needs no query."""
+    if getattr(attribute, "direction", None) is not MANYTOONE or attribute.uselist:
+        return False
+    if attribute.key in values.assigned(state):
+        return True
+    parent = state.dict[attribute.key]
+    theirs = {} if parent is None else dict(zip(attribute.mapper.primary_key, inspect(parent).identity or ()))
+    ours = {each.columns[0]: state.dict.get(each.key, values.UNKNOWN) for each in state.mapper.column_attrs}
+    absent = None if parent is None else object()
+    return all(
+        ours.get(own, values.UNKNOWN) == theirs.get(other, absent) for own, other in attribute.local_remote_pairs
+    )
+
+
+def _load_attribute(session: Any, states: list[Any], attribute: Any, found: Differences) -> None:
+    name, how = attribute.key, filters.filter_of(states[0], attribute)
+    query = filters.prepare_query(session, states, attribute, how)
+    is_known = query is not None and how is not filters.UNKNOWN
+    with filters.unloading(states, name):
+        query() if query else filters.query_of(session, states).options(selectinload(attribute.class_attribute)).all()
+        results = {state: state.dict[name] for state in states if name in state.dict}
+    for state in states:
+        if state not in results:  # its query no longer finds it, which may be a rival's doing
+            if state in found or any(inspect(each, raiseerr=False) in found for each in _loaded(state, attribute)):
+                refuse(state, _UNREPEATABLE, name)
+        elif filters.is_expression(attribute):
+            set_committed_value(state.object, name, results[state])
+        else:
+            _replace(state, attribute, results[state], is_known)
+
+
+def _loaded(state: Any, relationship: Any) -> list[Any]:
+    """Return the members as they were before any unsaved change."""
+    return [each for each in state.attrs[relationship.key].history.non_added() if each is not None]
+
+
+def _replace(state: Any, relationship: Any, value: Any, is_known: bool) -> None:
+    name, old = relationship.key, _loaded(state, relationship)
+    new = filters.members_of(value) if relationship.uselist else [] if value is None else [value]
+    is_same, is_changed = set(map(id, old)) == set(map(id, new)), name in values.assigned(state)
+    if not is_same and (is_changed or not is_known):
+        refuse(state, conflicts.UNSAVED if is_known else _UNREPEATABLE, name)
+    is_reordered = relationship.order_by and isinstance(value, list) and list(map(id, old)) != list(map(id, new))
+    if not is_same or (is_reordered and is_known and not is_changed):
+        set_committed_value(state.object, name, new if relationship.uselist else value)
+
+
+# Objects that come into a session after its lock, and locks inside a flush
+
+
+def listen() -> None:
+    event.listen(Session, "detached_to_persistent", _note_added, raw=True)
+    for name in "before_update", "before_delete":
+        event.listen(Mapper, name, _check_added, raw=True)
+    for name in "after_insert", "after_update", "after_delete":
+        event.listen(Mapper, name, lambda _, __, state: _written.setdefault(state.session, set()).add(state), raw=True)
+    for name in "after_flush_postexec", "after_soft_rollback":
+        event.listen(Session, name, lambda session, _: _written.pop(session, None))
+
+
+def _note_added(session: Any, state: Any) -> None:
+    """An async session cannot send a query here, so the object's first write is checked instead."""
+    values.keep_copies(state, state.unmodified - values.copies(state).keys())  # pickle has left them out
+    if (transaction := session.get_transaction()) and transaction in _added:
+        _added[transaction].add(state)
+
+
+def _check_added(_mapper: object, _connection: object, state: Any) -> None:
+    session = state.session
+    if state in (added := _added.get(session.get_transaction(), set())):
+        _refuse_conflicts(session, [], conflicts.find(session, [state]), ())
+        added.discard(state)

@@ -1,0 +1,45 @@
+# SPDX-License-Identifier: MIT
+"""Copies and compares the values of an ORM's columns."""
+
+from __future__ import annotations
+
+import pickle
+from collections.abc import Callable
+from contextlib import suppress
+from copy import deepcopy
+from datetime import date, datetime, time, timedelta, timezone
+from decimal import Decimal
+from functools import partial
+from uuid import UUID
+
+CONSTANTS = {type(None), bool, int, float, Decimal, str, bytes, date, time, datetime, timedelta, UUID}
+_RECENT = timedelta(minutes=1)
+
+
+def copy_of(value: object) -> Callable[[], object] | None:
+    """Return a function that gives the value as it is now, or None. Each load pays for this, and pickle is fastest."""
+    with suppress(Exception):
+        return partial(pickle.loads, pickle.dumps(value))
+    with suppress(Exception):
+        return partial(deepcopy, deepcopy(value))
+    return None
+
+
+def are_equal(one: object, other: object) -> bool:
+    """This also works for NaN, for arrays, and for objects without a comparison of their own."""
+    with suppress(Exception):
+        if one == other:
+            return True
+    with suppress(Exception):
+        return pickle.dumps(one) == pickle.dumps(other)
+    return False
+
+
+def is_time_of_visit(loaded: object, own: object, stored: object) -> bool:
+    """Parallel requests of one user each set a column such as last_seen, and none of them builds on its old value."""
+    if not (isinstance(loaded, datetime) and isinstance(own, datetime) and isinstance(stored, datetime)):
+        return False
+    own, stored = (each.astimezone(timezone.utc) if each.tzinfo else each for each in (own, stored))
+    own, stored = own.replace(tzinfo=None), stored.replace(tzinfo=None)
+    clocks = datetime.now(), datetime.now(timezone.utc).replace(tzinfo=None)
+    return any(stored < now + _RECENT and own > min(stored, now - _RECENT) for now in clocks)

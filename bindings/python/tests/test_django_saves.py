@@ -1,0 +1,161 @@
+# SPDX-License-Identifier: MIT
+"""Django's saves under a lock must not undo a rival's change."""
+
+import pickle
+import subprocess
+import sys
+import uuid
+from contextlib import contextmanager
+from datetime import datetime, timedelta, timezone
+from decimal import Decimal
+from functools import cache
+
+import pytest
+from django.conf import settings
+from django.db import models
+from django.test.utils import CaptureQueriesContext
+
+import holdfast
+from databases import only
+from support import PATIENCE
+
+each_dialect = only("django")
+
+
+@cache
+def model():
+    """Django is set up only with the first bank."""
+
+    class Item(models.Model):
+        balance = models.IntegerField(default=100)
+        price = models.DecimalField(max_digits=6, decimal_places=2, default=1)
+        parts = models.JSONField(default=dict)
+        blob = models.BinaryField(default=b"1")
+        file = models.FileField(null=True)
+        seen = models.DateTimeField(null=True)
+        updated = models.DateTimeField(auto_now=True)
+
+        class Meta:
+            app_label, db_table = uuid.uuid4().hex, "saved_item"
+
+    return Item
+
+
+@pytest.fixture
+def items(bank):
+    with bank.db.schema_editor() as editor:
+        editor.create_model(model())
+    yield model().objects.using(bank.db.alias)
+    bank.run("DROP TABLE saved_item")
+
+
+@pytest.fixture
+def locked(bank, name):
+    @contextmanager
+    def block(*named):
+        with bank.begun():
+            holdfast.lock_in(bank.db, name, refresh=named)
+            yield
+
+    return block
+
+
+def now():
+    return datetime.now(timezone.utc if settings.USE_TZ else None)
+
+
+@pytest.mark.parametrize("origin", ["created", "loaded", "cached"])
+@each_dialect
+def test_a_save_that_would_undo_a_change_is_refused(items, locked, origin):
+    item = items.create()
+    item = item if origin == "created" else items.get()
+    if origin == "cached":
+        item._state = pickle.loads(pickle.dumps(item._state))
+    items.update(balance=70)
+    item.balance -= 5
+    for save in item.save, lambda: items.bulk_update([item], ["balance"]):
+        with pytest.raises(holdfast.OutdatedObject, match=r"Item.balance has changed .* refresh="), locked():
+            save()
+    with locked(item):
+        item.balance -= 5
+        item.save()
+    assert items.get().balance == 65
+
+
+@each_dialect
+def test_a_save_does_not_bring_a_deleted_row_back(items, locked):
+    item = items.create()
+    items.all().delete()
+    with pytest.raises(holdfast.OutdatedObject, match="deleted"), locked():
+        item.save()
+    with locked():
+        item.pk = None
+        item.save()
+    assert items.count() == 1
+
+
+@each_dialect
+def test_a_value_that_was_edited_in_place_is_checked(items, locked):
+    items.create(parts={"a": []})
+    item = items.get()
+    item.parts["a"].append(1)
+    with locked():
+        item.save()
+    items.update(parts={"a": [1, 2]})
+    item.parts["a"].append(2)
+    with pytest.raises(holdfast.OutdatedObject, match=r"Item.parts"), locked():
+        item.save()
+
+
+@each_dialect
+def test_a_save_that_undoes_nothing_passes(items, locked):
+    item = items.create(balance="7", price=Decimal("1.239"), parts={1: (2,)}, seen=now() - timedelta(days=1))
+    other = items.get()
+    other.seen = now()
+    other.save()
+    item.seen = now()
+    with locked():
+        item.save()
+    items.update(balance=70)
+    with locked():
+        item.save(update_fields=["price"])
+        item.balance = models.F("balance") - 5
+        item.save()
+    item.refresh_from_db()
+    item.balance += 1
+    items.bulk_update([item], ["balance"])
+    with locked():
+        item.save()
+    assert items.get().balance == 66
+
+
+@each_dialect
+def test_only_an_earlier_object_costs_a_query(bank, items, locked):
+    earlier, named = items.create(), items.create()
+    with locked(named):
+        for item, count in (earlier, 2), (earlier, 1), (named, 1), (items.get(pk=named.pk), 1):
+            with CaptureQueriesContext(bank.db) as queries:
+                item.save()
+            assert len(queries) == count
+
+
+def test_the_check_needs_no_application_and_no_order_of_imports():
+    program = """
+import holdfast, django
+from django.conf import settings
+settings.configure(DATABASES={"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": ":memory:"}})
+django.setup()
+from django.db import connection, transaction
+from django.db.migrations.recorder import MigrationRecorder
+recorder = MigrationRecorder(connection)
+recorder.record_applied("app", "old")
+holdfast.install_guards(connection)
+row = recorder.migration_qs.get()
+recorder.migration_qs.update(name="new")
+with transaction.atomic():
+    holdfast.lock_in(connection, "row")
+    row.save()"""
+    done = subprocess.run(
+        [sys.executable, "-c", program], capture_output=True, text=True, timeout=PATIENCE, check=False
+    )
+    assert "OutdatedObject: Migration.name has changed" in done.stderr
