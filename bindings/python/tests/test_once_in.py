@@ -363,7 +363,7 @@ def test_a_block_that_must_commit(bank, name):
 
 @only("sqlite3-plain")
 def test_a_dict_or_list_as_the_request(bank, local, name):
-    for form in partial(holdfast.once_in, bank.db), local.once:
+    for form in partial(holdfast.once_in, bank.db), partial(local.once, keep=3600):
         assert form(name, request={"b": [1, {"x": Decimal(1), "y": "ü"}], "a": None})(lambda: 1)() == 1
         stored = r'{"a":null,"b":[1,{"x":{"holdfast:decimal":"1"},"y":"\u00fc"}]}'
         for same in stored, {"a": None, "b": (1, {"y": "ü", "x": Decimal(1)})}:

@@ -122,9 +122,9 @@ def test_the_command_replays_a_full_result(local, name, stem, every):
     async def work():
         return bytes(FULL)
 
-    local.once(name + stem, every=every)(lambda: bytes(FULL))()
-    asyncio.run(local.once(stem + name, every=every)(work)())
+    local.once(name + stem, keep=3600, every=every)(lambda: bytes(FULL))()
+    asyncio.run(local.once(stem + name, keep=3600, every=every)(work)())
     for key in name + stem, stem + name:
         replayed = command(local, "--result", *([f"--every={every}"] if every else []), key, "--", "false")
         assert (replayed.returncode, len(replayed.stdout)) == (0, FULL)
-        assert replay(local.once(key, every=every)) == bytes(FULL)
+        assert replay(local.once(key, keep=3600, every=every)) == bytes(FULL)
