@@ -647,16 +647,19 @@ HF_API int hf_force(hf_lock *lock, int64_t wait_ms, const hf_stop *stop, hf_erro
  *    offset_ms must not be positive.
  *  - An acquire belongs to the period in which it begins, however long it waits or works. Each period has its own mark,
  *    tries, request and result. The mark outlasts its period; keep_ms can only make it last longer.
- *  - An edited cron expression may have a time before the job's last success. An acquire for it gets HF_DONE, with the
- *    period of that success, and with its result while the mark lasts. `period` or hf_force() runs that time anyway.
+ *  - An edited cron expression may have a past time before the job's last success, or in its place. An acquire for it
+ *    gets HF_DONE, with that success's period, and its result while the mark lasts. `period` or hf_force() runs it.
+ *  - An acquire without `zone` returns HF_EINVALID if the zone of the last run gives a cron expression other times. So
+ *    does one with "default:" before its zone, by which a client passes its runtime's default zone.
  *  - The grant is also the plain mutex of the name, which gives the fence and the stamp. So runs never overlap.
  *  - The last 5 s of a period, at most a tenth of it, count for the next one. Hosts that start together at a boundary
  *    therefore agree, if no clock is further behind than that.
  *  - Lengths above an hour follow the zone's clock: a day may have 23 or 25 hours. Weeks begin on Monday. Shorter
  *    periods count elapsed time and have labels in UTC; only a zone that is given moves their start.
- *  - `period` names any period that begins within 366 days. An old one runs again if its mark has expired. Only a run
- *    of the current period counts for hf_list_jobs(), unless the job has none and has been called for the period
- *    before in two periods.
+ *  - `period` names any period that begins within 366 days. If its mark has expired, the job's history decides. If
+ *    neither that history nor keep_ms reaches back so far, an acquire returns HF_EINVALID, unless it follows hf_force()
+ *    or keep_ms is 366 days. Only a run of the current period counts for hf_list_jobs(), unless the job has none and
+ *    has been called for the period before in two periods.
  *  - `begun_ms` is for a call that began earlier, for example with a wait for hf_open(). An acquire returns
  *    HF_EUNREACHABLE if that period ended so long ago that its mark may have expired.
  *  - The name has at most HF_JOB_NAME_MAX bytes. An unknown zone is HF_EINVALID. hf_detach() returns HF_EUNSUPPORTED.

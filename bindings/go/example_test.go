@@ -90,7 +90,7 @@ func ExampleStore_Once_dailyJob() {
 		result, err := store.Once(ctx, "invoices", func(_ context.Context, grant *Grant) ([]byte, error) {
 			fmt.Println("sending the invoices of", grant.Period())
 			return []byte("12 were sent"), nil
-		}, Every("day"), Zone("UTC"), Period("2026-03-29")) // without Period, it is the current day
+		}, Every("day"), Zone("UTC"), Period("2026-03-29"), Keep(366*24*time.Hour)) // without Period, it is today
 		if err != nil {
 			log.Fatal(err)
 		}

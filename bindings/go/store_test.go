@@ -75,7 +75,7 @@ func TestOnce(t *testing.T) {
 	expect(errOf(s.Once(ctx, "a", fails)), ErrInvalid)
 	expect(errOf(s.Once(ctx, "a", fails, Tries(1), Keep(time.Hour))), broken)
 	expect(errOf(s.Once(ctx, "a", fails, Tries(1), Keep(time.Hour))), ErrGaveUp)
-	day := []Option{Every("day"), Zone("UTC"), Offset(time.Hour), Period("2020-02-29"), Keep(time.Hour)}
+	day := []Option{Every("day"), Zone("UTC"), Offset(time.Hour), Period("2020-02-29"), Keep(366 * 24 * time.Hour)}
 	must(s.Once(ctx, "b", labels, day...))
 	if got := string(must(s.Once(ctx, "b", fails, day...))); got != "2020-02-29" {
 		t.Fatalf("got the result %q", got)

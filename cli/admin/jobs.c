@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "admin/admin.h"
 #include "admin/cells.h"
@@ -53,7 +52,7 @@ struct listing {
     int             status;   /* of the search for leftovers */
     const char     *operand;  /* NULL: all jobs */
     struct schedule schedule; /* without entries unless --schedule is given */
-    bool            json, troubled;
+    bool            json, checks, troubled;
     int64_t         began_ms, examined;
     struct table    jobs;
     struct history  history;
@@ -129,6 +128,32 @@ static char *find_leftovers(struct listing *listing, const char *name)
     return text;
 }
 
+static bool copy_gap(const hf_gap *gap, void *copy)
+{
+    *(hf_gap *)copy = *gap;
+    return false;
+}
+
+/* A length has no scheduled time, so a period is missed only at its end. The next success may follow at once, and a
+ * monitor would never see that the job was overdue. A failure sets listing->status. */
+static bool has_missed_last_period(struct listing *listing, const hf_job *job, const char *name)
+{
+    hf_gap gap = {0};
+
+    if (job->cron[0] != '\0' || job->begun.end_ms < listing->began_ms)
+        return false;
+    listing->status = hf_list_gaps(listing->client, name, NULL, copy_gap, &gap, listing->err);
+    if (gap.end_ms != job->begun.start_ms)
+        return false;
+    char *escaped = text_escape(name, strlen(name));
+    progress_clear(&listing->progress);
+    log_message("%s has missed the period %s; make it up with --period, or, if the job has pauses, give it a cron "
+                "expression as --every",
+                escaped != NULL ? escaped : "a job", gap.last);
+    free(escaped);
+    return true;
+}
+
 static bool add_job(const hf_job *job, void *arg)
 {
     struct listing *listing = arg;
@@ -139,7 +164,11 @@ static bool add_job(const hf_job *job, void *arg)
     snprintf(name, sizeof(name), "%.*s", (int)job->name_len, job->name);
     if (!is_selected(listing, name))
         return true;
-    listing->troubled = listing->troubled || overdue || job->state == HF_JOB_GAVE_UP;
+    if (overdue || job->state == HF_JOB_FAILED || job->state == HF_JOB_GAVE_UP ||
+        (listing->checks && has_missed_last_period(listing, job, name)))
+        listing->troubled = true;
+    if (listing->status != HF_OK)
+        return false;
     bool  may_run = job->state == HF_JOB_RUNNING || job->state == HF_JOB_MISSED;
     char *leftovers = may_run ? find_leftovers(listing, name) : NULL;
     (listing->json ? add_json_row : add_text_row)(&listing->jobs, job, overdue, leftovers);
@@ -230,16 +259,15 @@ static int report(hf_client *client, const struct admin_options *options, struct
         log_none(client, options->operand);
     if (!print(listing))
         return log_errno("cannot print the jobs");
-    if (options->check && options->schedule == NULL && isatty(STDERR_FILENO))
-        log_message("warning: without a schedule file, --check misses most failures; add --schedule FILE");
     return options->check && (listing->troubled || none) ? CODE_OVERDUE : CODE_OK;
 }
 
 static int list(hf_client *client, const struct admin_options *options)
 {
     bool           json = options->json;
-    struct listing listing = {.operand = options->operand, .json = json, .began_ms = clock_epoch_ms()};
-    int            code = schedule_load(&listing.schedule, options->schedule);
+    struct listing listing = {
+        .operand = options->operand, .json = json, .checks = options->check, .began_ms = clock_epoch_ms()};
+    int code = schedule_load(&listing.schedule, options->schedule);
 
     if (options->schedule != NULL)
         due_begin(&listing.jobs, json);

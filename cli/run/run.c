@@ -146,7 +146,6 @@ static void refresh_lease(struct run *run)
 /* Runs the command under the lock and releases it. Returns the exit code. */
 static int execute(struct run *run, struct outcome *outcome)
 {
-    periodic_warn_if_old(run);
     log_flush(FLUSH_MS); /* so that the messages so far precede the command's output */
     refresh_lease(run);
     run_supervise(run, outcome);

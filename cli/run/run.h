@@ -85,9 +85,11 @@ void run_supervise(struct run *run, struct outcome *outcome);
 /* periodic.c: returns the period of the last acquire. Without --every it has only a name, which is the lock's. */
 hf_period once_period(const struct run *run);
 
-/* periodic.c: warns of a --period whose mark may have expired; and waits for the job's records, or reports them. */
-void periodic_warn_if_old(const struct run *run);
+/* periodic.c: waits for the job's records, or reports them. */
 void periodic_await_records(struct run *run, struct outcome *outcome);
+
+/* periodic.c: returns the end of the period in which the call began, or 0 for an invalid schedule. It needs no store. */
+int64_t periodic_end_ms(const struct run_options *options);
 
 /* periodic.c: whether an acquire would fail, because the mark of its period may have come and gone. */
 bool periodic_is_too_late(const struct run *run);

@@ -53,16 +53,37 @@ static int open_once(struct run *run, const hf_client_options *options, hf_error
     return status;
 }
 
-/* Retries an unreachable store (a server that is loading or at its client limit) for the duration of -w. Without -w
- * and --standby it fails at once, so that a wrong address is noticed. Sets *ended_by to the signal that ended it. */
+/* A scheduled job would lose its run, so it waits for the store until its period ends. Returns that time, or 0. */
+static int64_t announce_wait_for_store(const struct run *run, const hf_error *err)
+{
+    const struct run_options *options = &run->options;
+    int64_t                   end_ms;
+    char                      end[32];
+
+    if (options->mode != MODE_ONCE || options->every == NULL || options->wait_ms != HF_FOREVER ||
+        (end_ms = periodic_end_ms(options)) == 0)
+        return 0;
+    log_message("%s; waiting for the store until the period of %s ends at %s", err->text, run->escaped_name,
+                holder_time(end_ms, end, sizeof(end)));
+    return end_ms;
+}
+
+/* Retries an unreachable store (a server that is loading or at its client limit) for the duration of -w. Without -w,
+ * --every and --standby it fails at once, so that a wrong address is noticed. Sets *ended_by to the signal that ended
+ * it. */
 static int open_client(struct run *run, const hf_client_options *options, int *ended_by, hf_error *err)
 {
+    int64_t until_ms = 0;
+
     for (bool first = true;; first = false) {
         int     status = open_once(run, options, err);
         int64_t left_ms = run_wait_left_ms(run);
         bool    has_begun = !first || run->options.standby;
         bool    may_pass = store_is_down(status) || (has_begun && status < 0 && hf_error_is_temporary(err));
-        if (!may_pass || left_ms == HF_NOWAIT || (left_ms == HF_FOREVER && !run->options.standby))
+        if (first && may_pass)
+            until_ms = announce_wait_for_store(run, err);
+        bool waits = left_ms != HF_FOREVER ? left_ms > 0 : run->options.standby || clock_epoch_ms() < until_ms;
+        if (!may_pass || !waits)
             return status;
         notify_status("waiting for the store of %s: %s", run->escaped_name, err->text);
         if (first && run->options.standby) {

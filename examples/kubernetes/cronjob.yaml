@@ -16,7 +16,7 @@ spec:
           containers:
             - name: report
               image: registry.example/report:1.4
-              command: [holdfast, once, --kill-leftovers, --every, "0 3 * * *", --zone, UTC, nightly-report, --, report]
+              command: [holdfast, once, --every, "0 3 * * *", --zone, UTC, nightly-report, --, report]
               env:
                 - name: HOLDFAST_STORE
                   value: "kubernetes:"

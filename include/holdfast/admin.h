@@ -90,7 +90,7 @@ enum hf_job_state {
     HF_JOB_SUCCEEDED = 3,
     HF_JOB_FAILED = 4,
     HF_JOB_GAVE_UP = 5, /* all tries of the current period have failed, or its output was lost */
-    HF_JOB_MISSED = 6   /* it is overdue, and has not run in the current period */
+    HF_JOB_MISSED = 6   /* it has not run in the current period, and is overdue or well past its scheduled time */
 };
 
 /* A job that has run with hf_once_options.every, or is expected to. The store remembers it for 100 periods, but 35 to

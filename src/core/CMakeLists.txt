@@ -6,8 +6,8 @@ target_sources(holdfast_objects PRIVATE
   client/schedule.c client/waiters.c client/window.c
   grants/accessors.c grants/forced_claim.c grants/held_grant.c grants/job_entry.c grants/job_record.c
   grants/pending_release.c grants/reentry.c grants/unconfirmed.c
-  machines/acquire.c machines/claim_steps.c machines/job_acquire.c machines/job_edit.c machines/job_steps.c
-  machines/patience.c machines/release.c machines/rounds.c machines/wait_status.c
+  machines/acquire.c machines/claim_steps.c machines/job_acquire.c machines/job_edit.c machines/job_past.c
+  machines/job_steps.c machines/job_zone.c machines/patience.c machines/release.c machines/rounds.c machines/wait_status.c
   drivers/acquire_blocking.c drivers/all.c drivers/detach.c drivers/job_admin.c drivers/renewer.c drivers/series.c
   drivers/worker.c
   api/admin.c api/async.c api/forget.c api/handle.c api/locking.c api/metrics.c api/once.c api/open.c api/stats.c

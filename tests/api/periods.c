@@ -223,7 +223,10 @@ static void the_period_gets_a_long_lease_only_with_the_name(hf_client *a, hf_cli
 
 static hf_lock *must_name_period(hf_client *client, const char *name, const char *label)
 {
-    return must_once(client, name, HF_ONCE_OPTIONS(.every = "year", .zone = "UTC", .period = label), NULL);
+    return must_once(client, name,
+                     HF_ONCE_OPTIONS(.every = "year", .zone = "UTC", .period = label,
+                                     .keep_ms = label != NULL ? HF_LEASE_MAX_MS : 0),
+                     NULL);
 }
 
 static void a_named_period_is_made_up_once(hf_client *a, hf_client *b)

@@ -157,6 +157,8 @@ set(watching ${CMAKE_CURRENT_SOURCE_DIR}/test_jobs.py ${CMAKE_CURRENT_SOURCE_DIR
 if(NOT HF_SANITIZE AND NOT HF_STATIC)
   hf_test_command(NAME cli-days COMMAND ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/test_days.py TIMEOUT 240 ENV ${env})
   hf_test_command(NAME cli-cron COMMAND ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/test_cron.py TIMEOUT 240 ENV ${env})
+  hf_test_command(NAME cli-job-defaults COMMAND ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/test_job_defaults.py
+                  TIMEOUT 240 ENV ${env})
   hf_test_command(NAME cli-jobs-guide COMMAND ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/test_jobs_guide.py
                   TIMEOUT 240 ENV ${env})
 endif()

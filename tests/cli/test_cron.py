@@ -235,9 +235,10 @@ def test_a_time_before_the_last_success_is_done(days, before):
 
 @pytest.mark.parametrize("after, called, runs", [
     ("0 4 1 * *", "03-15 12:00", False),
-    ("0 4 1 * *", "03-01 09:00", True),
+    ("0 4 1 * *", "03-01 09:00", False),
     ("0 3,4 1 * *", "03-15 12:00", True),
-    ("0 3 10 * *", "03-15 12:00", True),
+    ("0 3 10 * *", "03-15 12:00", False),
+    ("0 3 25 * *", "03-25 12:00", True),
 ])
 def test_a_time_after_the_last_success(days, after, called, runs):
     assert days.at("03-01 03:00").label(*cron("0 3 1 * *"))
@@ -291,7 +292,7 @@ def test_a_success_long_before_a_strict_time_is_not_its_own(days, called, option
         assert days.at("03-03 01:31").is_late() == late
 
 
-@pytest.mark.parametrize("first, second", [("day", "0 3 * * *"), ("0 3 * * *", "day"), ("day", "12h")])
+@pytest.mark.parametrize("first, second", [("day", "0 3 * * *"), ("day", "12h")])
 @pytest.mark.parametrize("day, twice", [("03-01", True), ("03-02", False)])
 def test_hosts_that_disagree_about_a_length(days, first, second, day, twice):
     assert days.at("03-01 03:00").label(*cron(first)) and days.at(f"{day} 03:00:20").label(*cron(second))

@@ -113,7 +113,7 @@ def test_a_job_that_is_always_called_for_yesterday(days):
         return job["state"], job["last_success_period"], job["overdue"]
 
     days.expect("0 3 * * * 2h export")
-    assert days.at("03-10 03:00").once(*daily("0"), "--period=2020-01-01", "backfill", "true") == 0
+    assert days.at("03-10 03:00").once(*daily("0"), "--period=2020-01-01", "--force", "backfill", "true") == 0
     for day in 9, 10:
         assert days.at(f"03-{day:02} 03:00").once(*daily("0"), f"--period=2027-03-{day - 1:02}", "export", "true") == 0
     assert (days.at("03-10 05:00").due(), state()) == (("done", "2027-03-09"), ("done", "2027-03-09", False))

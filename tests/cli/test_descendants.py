@@ -8,7 +8,7 @@ import time
 
 import pytest
 
-from conftest import AWAIT_GO, ONCE, PYTHON, SHORT_LEASE, until
+from conftest import AWAIT_GO, HOLDFAST, ONCE, PYTHON, SHORT_LEASE, TODAY, until
 from test_terminal import shell, terminal  # noqa: F401
 
 WAITING = "but not the whole job"
@@ -74,28 +74,45 @@ def test_a_stop_spares_a_daemon(box, subcommand, daemon, age):
     until(lambda: box.lines("log") == ["start", "end"], "the daemon ends by itself")
 
 
-@pytest.mark.parametrize("code", [0, 1, 124, 143])
-def test_a_worker_that_was_left_on_purpose_keeps_no_lock(box, code):
-    assert box.wait(start(box, "run", box.name, "-c", f"./worker & exit {code}")) == code
-    assert box.is_free(box.name) and box.read("err") == ""
+@pytest.mark.parametrize("script, code", [("./worker &", 0), ("./worker & exit 1", 1), ("timeout 60 ./worker &", 0)])
+def test_the_lock_waits_for_work_in_the_background(box, script, code):
+    run = start(box, "run", "--kill-leftovers", "--grace=0.1", box.name, "-c", script)
+    until(lambda: "start it with setsid" in box.read("err"), "holdfast says what it waits for")
+    assert not box.is_free(box.name)
+    assert finish(box, run) == code and box.lines("log") == ["start", "end"]
+
+
+@pytest.mark.parametrize("is_stopped", [False, True])
+def test_work_in_the_background_is_done_only_at_its_end(box, is_stopped):
+    run = start(box, "once", *TODAY, box.name, "-c", "./worker &")
+    await_drain(box)
+    assert box.code("wait", "-n", box.name) == 75
+    if is_stopped:
+        run.terminate()
+        until(lambda: "signal" in box.lines("log"), "the stop is forwarded")
+    assert (finish(box, run), box.code("wait", "-n", box.name)) == ((143, 75) if is_stopped else (0, 0))
+
+
+@pytest.mark.parametrize("inner", ['"$0" run "$1" ./worker &', '(sleep 1; "$0" run "$1" ./worker; :) &'])
+def test_a_successor_in_the_background_gets_the_lock(box, inner):
+    assert box.wait(start(box, "run", box.name, "sh", "-c", inner, HOLDFAST, box.name)) == 0
     box.touch("go")
-    until(lambda: box.lines("log") == ["start", "end"], "the worker ends by itself")
 
 
-@pytest.mark.parametrize("script, code", [("sh launcher", 141), ("sh launcher || exit 130", 130)])
-def test_a_script_chooses_the_code_of_a_signal(box, script, code):
-    with open(box.path("launcher"), "w") as file:
-        file.write("./worker & exit 141")
-    assert box.wait(start(box, "run", box.name, "-c", script)) == code and box.is_free(box.name)
+@pytest.mark.parametrize("script", ["setsid ./worker &", "bash -c 'set -m; ./worker &'"])
+def test_a_daemon_keeps_no_lock(box, script):
+    assert box.wait(start(box, "run", "-q", box.name, "-c", script)) == 0 and box.is_free(box.name)
+    box.touch("go")
+    until(lambda: box.lines("log") == ["start", "end"], "the daemon ends by itself")
 
 
 @pytest.mark.parametrize("script", ["sh launcher", "cd . && sh launcher 2>&1"])
 def test_the_usage_error_of_git_is_no_hangup(box, script):
     with open(box.path("launcher"), "w") as file:
         file.write("nohup ./worker >/dev/null 2>&1 & exit 129")
-    assert box.wait(start(box, "run", "--kill-leftovers", box.name, "-c", script)) == 129 and box.is_free(box.name)
-    box.touch("go")
-    until(lambda: box.lines("log") == ["start", "end"], "the worker ends by itself")
+    run = start(box, "run", "--kill-leftovers", box.name, "-c", script)
+    await_drain(box)
+    assert finish(box, run) == 129 and box.lines("log") == ["start", "end"]
 
 
 def test_the_shell_of_a_script_reports_a_killed_wrapper(box):
@@ -105,7 +122,7 @@ def test_the_shell_of_a_script_reports_a_killed_wrapper(box):
     assert finish(box, run) == 137
 
 
-@pytest.mark.parametrize("command", [["env", "timeout", "60", "./wrapper"], ["-c", "sleep 60 & timeout 60 ./wrapper"]])
+@pytest.mark.parametrize("command", [["env", "timeout", "60", "./wrapper"], ["-c", "timeout 60 ./wrapper; exit $?"]])
 def test_timeout_ends_before_its_job(box, command):
     run = start(box, "run", box.name, *command)
     time.sleep(SURVEYS)
@@ -192,7 +209,7 @@ def test_a_reload_kills_no_job_that_is_starting(box):
 
 
 def test_a_terminal_gets_a_hint_at_forking(shell):
-    shell.type(f"\"$HOLDFAST\" run n -c '({AWAIT_GO}) &'\n")
+    shell.type(f"\"$HOLDFAST\" run n -c 'setsid sh -c \"{AWAIT_GO}\" &'\n")
     shell.expect("add --forking")
 
 

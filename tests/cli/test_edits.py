@@ -64,3 +64,9 @@ def test_a_transaction_gets_the_key_of_the_earlier_success(box):
     assert agent.call("release", of=old["id"], result="ab")["status"] == "HF_OK"
     new = agent.call("once", names=[box.name], every=cron(NEW), zone="UTC")
     assert (new["status"], new["key"], new["result"]) == ("HF_DONE", old["key"], "ab")
+
+
+def test_a_host_in_another_default_zone_is_refused(box):
+    line = ("once", f"--every={cron(OLD)}", box.name, "echo", "ran")
+    runs = [box.run(*line, env=dict(box.env, TZ=zone)) for zone in ("UTC", "Asia/Kolkata", "Africa/Abidjan")]
+    assert [(run.code, run.out) for run in runs] == [(0, b"ran\n"), (64, b""), (0, b"")]

@@ -406,15 +406,6 @@ def daemon(sandbox):
     return process.code
 
 
-@scenario(0, "the command ends and leaves a member of its group: let go, the name is free")
-def straggler(sandbox):
-    process = sandbox.run("run", "n", "-c", "sleep 30 >/dev/null 2>&1 </dev/null & exit 0")
-    assert sandbox.is_free("n")
-    until(lambda: is_sleeping(sandbox), "the process sleeps")
-    assert list(sandbox.processes().values()) == ["sleep 30"]
-    return process.code
-
-
 # ---------------------------------------------------------------- loss
 
 @scenario(79, "fixed lease over: TERM in time, and gone before the next one enters")

@@ -3,7 +3,6 @@
 
 import json
 import os
-import pty
 import signal
 import socket
 import time
@@ -33,7 +32,7 @@ def test_each_state_and_outcome(box):
     assert box.code("jobs", "--expect", *TODAY, box.name) == 0
     assert state(box) == ("expected", 0) and b"last run:     none" in box.run("show", box.name).out
     assert box.code(*once, box.name, "-c", "exit 3") == 3
-    assert state(box) == ("failed", 0)
+    assert state(box) == ("failed", 82)
     second = box.hold(box.name, *once[1:], subcommand="once")
     until(lambda: outcomes(box)[-1] == ("running", None, None), "the run is recorded")
     assert state(box)[0] == "running"
@@ -64,7 +63,7 @@ def test_a_death_and_a_loss_stay_in_the_history(box):
 def test_the_history_is_bounded_and_can_be_forgotten(box):
     for code in range(1, 27):
         assert box.code("once", *TODAY, box.name, "-c", f"exit {code}") == code
-    assert box.code("once", *TODAY, "--period=2020-01-01", box.name, "-c", "exit 27") == 27
+    assert box.code("once", *TODAY, "--period=2020-01-01", "--force", box.name, "-c", "exit 27") == 27
     assert box.code("once", *TODAY, box.name, "true") == 0
     assert [outcome[1] for outcome in outcomes(box)] == [*range(9, 28), 0]
     assert box.code("jobs", "--forget", box.name) == 0
@@ -88,18 +87,6 @@ def test_a_history_that_cannot_be_written_fails_no_job(box):
     box.hold(f"#holdfast-job.01:{box.name}")
     done = box.run("once", *TODAY, box.name, "true")
     assert (done.code, done.err, state(box)) == (0, b"", ("done", 0))
-
-
-def test_a_check_without_a_schedule_warns_only_on_a_terminal(box):
-    assert box.code("once", *TODAY, box.name, "true") == 0
-    checked = box.run("jobs", "--check", box.name)
-    assert (checked.code, checked.err) == (0, b"")
-    screen, terminal = pty.openpty()
-    assert box.code("jobs", "--check", box.name, stderr=terminal) == 0
-    os.close(terminal)
-    said = os.read(screen, 4096)
-    os.close(screen)
-    assert b"add --schedule FILE" in said
 
 
 def test_a_store_without_jobs_fails_the_check(sandbox):

@@ -109,7 +109,7 @@ def test_the_history_has_each_run_and_no_skipped_call(shell):
 
 def test_an_expected_job_becomes_overdue(shell):
     expect, show, forget = recipe("Which jobs ran", 1).splitlines()
-    for when, state in ("03-01 12:00", "expected"), ("03-03 03:50", "expected"), ("03-03 04:10", "missed"):
+    for when, state in ("03-01 12:00", "expected"), ("03-02 04:50", "expected"), ("03-02 05:10", "missed"):
         assert state in shell.at(when).run(f"{expect} >/dev/null; {show}")[1].splitlines()[1]
     assert shell.run(forget)[0] == 0 and shell.jobs()["jobs"] == []
 

@@ -9,7 +9,7 @@ import time
 
 import pytest
 from conftest import ONCE, PYTHON, TODAY, until
-from test_descendants import SURVEYS, WAITING, await_drain, finish, start
+from test_descendants import WAITING, await_drain, finish, start
 
 POOL = """
 import concurrent.futures, multiprocessing, os, signal
@@ -18,12 +18,13 @@ with concurrent.futures.ProcessPoolExecutor(2, multiprocessing.get_context("fork
     print(*(child.pid for child in multiprocessing.active_children()), file=open("workers", "w"), flush=True)
     os.kill(os.getpid(), signal.SIGKILL)
 """
+DEAF = "import signal; signal.signal(signal.SIGTERM, signal.SIG_IGN)"
 
 
-def start_pool(box, *words):
+def start_pool(box, *words, job=POOL):
     """The job kills itself, as the kernel would for lack of memory. Returns the run and its idle workers."""
     with open(box.path("err"), "a") as err:
-        run = box.start(*words, box.name, PYTHON, "-c", POOL, stdout=subprocess.DEVNULL, stderr=err)
+        run = box.start(*words, box.name, PYTHON, "-c", job, stdout=subprocess.DEVNULL, stderr=err)
     workers = [int(pid) for pid in until(lambda: box.read("workers").split(), "the pool has workers")]
     os.unlink(box.path("workers"))
     return run, workers
@@ -45,7 +46,7 @@ def leftovers(box):
 def test_a_killed_job_is_reported_everywhere_despite_quiet(box):
     with open(box.path("schedule"), "w") as file:
         file.write(f"* * * * * 1m {box.name}\n")
-    run, workers = start_pool(box, "once", "-q", *TODAY)
+    run, workers = start_pool(box, "once", "-q", *TODAY, "--watchdog=3m", "--grace=1m", job=DEAF + POOL)
     (shown,) = until(lambda: leftovers(box), "show has the leftovers")
     processes = shown["processes"]
     assert shown["holder_pid"] == run.pid and any(f"(pid {pid}) and 1 more" in processes for pid in workers)
@@ -128,12 +129,13 @@ def test_kill_leftovers_spares_a_daemon(box):
     assert "signal-daemon" not in box.lines("log") and "end" not in box.lines("log")
 
 
-def test_kill_leftovers_ends_only_what_timeout_has_told_to_stop(box):
-    script = "./worker -left & timeout 60 ./wrapper"
-    run = start(box, "run", "--kill-leftovers", "--grace=0.2", box.name, "-c", script, workers=2)
-    time.sleep(SURVEYS)
-    os.kill(os.getpgid(int(box.read("wrapper.pid"))), signal.SIGALRM)
-    assert box.wait(run) == 124
-    box.touch("go")
-    until(lambda: "end-left" in box.lines("log"), "the other worker ends by itself")
-    assert "signal-left" not in box.lines("log") and "end" not in box.lines("log")
+def test_a_periodic_job_ends_its_leftovers_by_default(box):
+    run, _ = start_pool(box, "once", *TODAY)
+    assert box.wait(run) == 137 and box.run("once", *TODAY, "-n", box.name, "echo", "again").out == b"again\n"
+
+
+@pytest.mark.parametrize("script, code", [("sh -c 'kill -9 $$'; exit $?", 137), ("timeout 0.1 sleep 60", 124)])
+def test_the_exit_code_of_a_script_tells_that_its_job_was_killed(box, script, code):
+    script = f"./worker & until [ -s log ]; do sleep 0.05; done; {script}"
+    run = start(box, "once", *TODAY, "--grace=0.2", box.name, "-c", script)
+    assert box.wait(run) == code and "end" not in box.lines("log") and box.is_free(box.name)

@@ -124,8 +124,8 @@ def test_output_reaches_the_store_only_with_result(sandbox, output):
     assert (late.code, late.out) == (81, b"") and b"no result" in late.err
 
 
-def test_a_background_process_keeps_writing_and_delays_nothing(sandbox):
-    first = sandbox.start(*ONCE, "--result", "n", "-c", f"echo early; ({AWAIT_GO}; echo late) &")
+def test_a_daemon_keeps_writing_and_delays_nothing(sandbox):
+    first = sandbox.start(*ONCE, "--result", "n", "-c", f"echo early; setsid sh -c '{AWAIT_GO}; echo late' &")
     until(lambda: first.poll() == 0, "once exits")
     assert result(sandbox) == b"early\n"
     sandbox.touch("go")

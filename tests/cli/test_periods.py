@@ -17,14 +17,16 @@ PRINT = ("printenv", "HOLDFAST_PERIOD")
     [("day", "2020-02-29"), ("week", "2020-W53"), ("quarter", "2020-Q4"), ("15m", "2020-01-01T01:15Z")],
 )
 def test_a_named_period_runs_once(box, every, label):
-    first, again = (box.run("once", "--every", every, "--period", label.lower(), box.name, *PRINT) for _ in range(2))
-    assert (first.code, first.out) == (0, f"{label}\n".encode()) and b"may have been done before" in first.err
+    line = ("--every", every, "--period", label.lower(), box.name, *PRINT)
+    refused, first, again = (box.run("once", *force, *line) for force in ((), ("--force",), ()))
+    assert (refused.code, refused.out) == (64, b"") and b"may be done already" in refused.err
+    assert (first.code, first.out) == (0, f"{label}\n".encode())
     assert (again.code, again.out, again.err) == (0, b"", b"")
 
 
 def test_a_made_up_period_leaves_the_current_one_alone(box):
     today = box.run("once", *TODAY, box.name, *PRINT).out.decode().strip()
-    assert box.code("once", *TODAY, "--period", "2020-01-01", box.name, "true") == 0
+    assert box.code("once", *TODAY, "--period", "2020-01-01", "--force", box.name, "true") == 0
     named = box.run("once", *TODAY, "--period", today, box.name, "false")
     (job,) = json.loads(box.run("show", "--json", box.name).out)["jobs"]
     assert (named.code, job["last_success_period"], job["missed"]) == (0, today, False)
@@ -56,7 +58,7 @@ def test_a_force_that_cannot_run_forgets_nothing(box):
 
 def test_a_record_that_cannot_be_written_is_reported(box):
     box.hold(f"#holdfast-job:{box.name}")
-    done = box.run("once", *TODAY, "-q", box.name, "true")
+    done = box.run("once", "--every=hour", "-q", box.name, "true")
     assert done.code == 0 and b"could not be recorded" in done.err
 
 

@@ -48,7 +48,7 @@ def test_the_end_of_the_last_try_ends_the_wait(box, schedule, number):
 
 def test_each_job_counts_in_its_own_period(box):
     daily, hourly, plain = (f"{box.name}/{word}" for word in ("daily", "hourly", "plain"))
-    assert box.code("once", *DAILY, "--period=2020-01-01", daily, "true") == 0
+    assert box.code("once", *DAILY, "--period=2020-01-01", "--force", daily, "true") == 0
     after = [f"--after={name}" for name in (daily, hourly, plain)]
     report = start_waiting(box, "once", *TODAY, *after, box.name, "-c", "echo report >>log")
     assert box.is_free(box.name)

@@ -68,6 +68,7 @@ static bool fail_in_once(long n)
     do_once_through_a_token(client);
     reached = blocks_stop_failing();
     assert_status(HF_OK, hf_break(client, "n", NULL, NULL, NULL));
+    assert_status(HF_OK, forget_mark(client, "n", NULL));
     must_close(client);
     return reached;
 }

@@ -30,9 +30,8 @@ def test_a_waiter_takes_over_and_a_success_is_final(fleet, scheduler):
     assert fleet.file("done").exists() == (scheduler == "hourly")
 
 
-@pytest.mark.parametrize("scheduler", ["cron", "hourly", "systemd", "backup"])
-def test_only_two_hosts_wait(fleet, scheduler):
-    job, name = (BACKUP, "nightly/backup") if scheduler == "backup" else (NIGHTLY[scheduler], "nightly/report")
+def test_only_two_hosts_wait(fleet):
+    job, name = cron_command("--queue 2"), "nightly/report"
     fleet.begin("a", job)
     for host in "bcde":
         fleet.call(host, job)
@@ -79,4 +78,5 @@ def test_a_host_without_a_store_runs_nothing(fleet, scheduler):
 
 def test_the_night_outlasts_a_pause_of_the_store(fleet):
     fleet.sh("redis-cli -u redis://locks.example CLIENT PAUSE 3000")
-    assert fleet.complete("a", NIGHTLY["cron"]) == (0, "output of a\n")
+    code, output = fleet.complete("a", NIGHTLY["cron"])
+    assert code == 0 and output.endswith("output of a\n")

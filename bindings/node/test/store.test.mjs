@@ -58,7 +58,9 @@ test('once keeps the result of a success', async () => {
   }
   for (const work of [() => new Map(), assert.fail])
     await rejects(store.once('map', work, { keep: 60_000 }), 'HF_RESULT_LOST');
-  assert.equal(await store.once('day', (grant) => grant.period, { every: 'day', period: '2020-02-29' }), '2020-02-29');
+  const old = { every: 'day', period: '2020-02-29' };
+  await assert.rejects(store.once('day', assert.fail, old), { code: 'HF_EINVALID' });
+  assert.equal(await store.once('day', (grant) => grant.period, { ...old, keep: 366 * 86_400_000 }), '2020-02-29');
 });
 
 test('work that a loss has cut short is not done', async () => {

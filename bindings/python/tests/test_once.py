@@ -161,7 +161,7 @@ def test_a_signal_or_a_close_ends_the_wait_of_force(local, name, python):
 
 def test_a_named_period_is_made_up_once(store, name, caplog):
     for done in False, True:
-        with store.once(name, every="quarter", period="2020-Q2") as job:
+        with store.once(name, every="quarter", period="2020-Q2", keep=366 * 86400) as job:
             assert (job.period, job.done) == ("2020-Q2", done)
     assert caplog.text.count("may have been done before") == 1
     with pytest.raises(holdfast.InvalidArgument, match="the current one is"):

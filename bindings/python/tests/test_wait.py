@@ -22,7 +22,7 @@ def test_all_some_or_given_up(store, other, name):
 @in_loop
 async def test_tasks_wait_and_are_cancelled(store, other, name):
     waits = [asyncio.create_task(store.wait_async(name, every="day", period="2020-02-02")) for _ in range(2)]
-    async with other.once(name, every="day", period="2020-02-02"):
+    async with other.once(name, every="day", period="2020-02-02", force=True):
         await asyncio.sleep(0.1)
         waits[0].cancel()
         await asyncio.wait(waits[:1])

@@ -33,24 +33,29 @@ static int64_t grace_ms(const struct run *run, const hf_period *period)
     return length_ms > HOUR_MS ? 48 * HOUR_MS : MAX(length_ms, 60000);
 }
 
+/* A handle needs a client, so one of memory: stands in for the store. */
+int64_t periodic_end_ms(const struct run_options *options)
+{
+    const hf_once_options *schedule = HF_ONCE_OPTIONS(.every = options->every, .zone = options->zone,
+                                                      .offset_ms = options->offset_ms, .begun_ms = options->called_ms);
+    hf_client             *client = NULL;
+    hf_lock               *job = NULL;
+    hf_period              period = {0};
+
+    if (hf_open(&client, "memory:", NULL, NULL) == HF_OK &&
+        hf_once(&job, client, options->name, schedule, NULL, NULL) == HF_OK)
+        hf_once_period(job, &period);
+    hf_free(job);
+    hf_close(client, 0);
+    return period.end_ms;
+}
+
 bool periodic_is_too_late(const struct run *run)
 {
     if (run->options.mode != MODE_ONCE || run->options.every == NULL || run->options.period != NULL)
         return false;
     hf_period period = once_period(run);
     return clock_epoch_ms() >= period.end_ms + grace_ms(run, &period) / 2;
-}
-
-void periodic_warn_if_old(const struct run *run)
-{
-    hf_period period = once_period(run);
-
-    if (run->options.period == NULL || run->options.force ||
-        clock_epoch_ms() <= MAX(period.end_ms + grace_ms(run, &period), period.start_ms + run->options.keep_ms))
-        return;
-    log_message("warning: %s is older than the marks of %s, so it may have been done before; a longer --keep on "
-                "every call would tell",
-                period.label, run->escaped_name);
 }
 
 /* A command that exits with 0 after it was told to stop has failed because of that signal. */

@@ -513,6 +513,7 @@ static int check(struct run_options *options)
         return log_usage(options->subcommand,
                          "once needs --keep or --every before NAME; give --keep TIME for how long the work stays done "
                          "(at most 366d), or --every PERIOD for a job that is due in each period");
+    options->kill_leftovers |= options->every != NULL; /* they would block all later periods */
     warn_of_idle_options(options);
     if (options->mode != MODE_LOCK)
         return check_grace(options);

@@ -7,6 +7,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#define DEPTH_MAX 64
+
 /* A process that has just ended counts, because it may have left a child that the list lacks. */
 static bool belongs_to_job(const struct members *members, pid_t pid)
 {
@@ -15,10 +17,10 @@ static bool belongs_to_job(const struct members *members, pid_t pid)
 
     if (members->forking || session < 0 || group < 0)
         return true;
+    if (members->background_of != 0)
+        return group == members->background_of || pids_have(&latest->timed, group) || pids_have(&earlier->timed, group);
     if (pids_have(&latest->detached, group) && pids_have(&earlier->detached, group))
         return false;
-    if (members->only_timed) /* a timeout that still runs has not fired */
-        return (pids_have(&latest->timed, group) || pids_have(&earlier->timed, group)) && getpgid(group) < 0;
     return session == getsid(0) || pids_have(&latest->sessions, session) || pids_have(&earlier->sessions, session);
 }
 
@@ -27,8 +29,19 @@ static bool is_member(const struct members *members, pid_t pid)
 {
     struct process process;
 
-    return belongs_to_job(members, pid) &&
+    return belongs_to_job(members, pid) && !pids_have(&members->spared, pid) &&
            !(process_read(pid, &process) && strcmp(process.program, "holdfast-relay") == 0);
+}
+
+void members_spare(struct members *members, pid_t pid)
+{
+    struct process at = {.parent = pid};
+
+    for (int i = 0; i < DEPTH_MAX && at.parent != members->guardian; i++)
+        if (!process_read(at.parent, &at))
+            return;
+    if (at.parent == members->guardian)
+        pids_add(&members->spared, at.pid);
 }
 
 bool members_add_children(const struct members *members, pid_t parent, struct pids *found)
@@ -131,5 +144,6 @@ void members_free(struct members *members)
 {
     free_survey(&members->latest);
     free_survey(&members->earlier);
+    pids_free(&members->spared);
     pids_free(&members->told);
 }

@@ -5,6 +5,9 @@
  * ssh-agent. So is a process group that had lost its parent well before, as that of `sudo -b` has. With --forking, all
  * descendants are members.
  *
+ * If the command exits by itself, a child with a process group of its own was meant to stay too. The members are then
+ * only the command's group, and the groups of timeout(1).
+ *
  * The guardian adopts each process whose parent ends. So while the job has a member, one is the guardian's child.
  */
 #ifndef CLI_MEMBERS_H
@@ -23,9 +26,10 @@ struct survey {
 struct members {
     pid_t         guardian;
     bool          forking;
-    bool          only_timed; /* the job has exited by itself, but for what timeout(1) has told to stop */
+    pid_t         background_of; /* the command's group if it has exited by itself; otherwise 0 */
     struct survey latest, earlier;
-    struct pids   told; /* the process groups that have got the last termination signal */
+    struct pids   spared; /* the guardian's children that wait for the job's own lock, or whose descendants do */
+    struct pids   told;   /* the process groups that have got the last termination signal */
 };
 
 /* Makes a new survey. Call it from time to time while the command, with this process group, runs undisturbed. */
@@ -33,6 +37,9 @@ void members_survey(struct members *members, pid_t group);
 
 /* Adds to the latest survey. Call it before a signal ends su and sudo. */
 void members_note_sessions(struct members *members);
+
+/* Takes the guardian's child above this process out of the job. Does nothing for a process of another tree. */
+void members_spare(struct members *members, pid_t pid);
 
 /* Adds the members that are children of `parent`. Returns false if /proc does not list them. */
 bool members_add_children(const struct members *members, pid_t parent, struct pids *found);

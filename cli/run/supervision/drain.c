@@ -18,7 +18,7 @@
 #define SURVEY_MIN_MS 250
 #define SURVEY_MAX_MS 5000
 #define REPORT_AFTER_US 500000 /* a quick shutdown needs no message */
-#define QUIET_STOP_US 5000000  /* with -q, nor does one of this length after a stop */
+#define QUIET_STOP_US 5000000  /* with -q, nor does a stop or a background process of this length */
 #define POST_EVERY_US 5000000
 #define CODE_TIMED_OUT 124 /* of timeout(1) */
 #define TEXT_SIZE 80
@@ -30,59 +30,53 @@ static void await_members(struct drain *drain, bool reports)
     atomic_store(&drain->run->guardian.page->drains, true);
 }
 
-/* `told`: they have got a signal to stop. */
-static void await_leftovers(struct drain *drain, bool told)
+/* `is_usual`: they have got a signal to stop, or were started in the background. */
+static void await_leftovers(struct drain *drain, bool is_usual)
 {
     await_members(drain, true);
     drain->has_leftovers = true;
     drain->post_us = drain->report_us;
-    if (told && drain->run->options.quiet)
+    if (is_usual && drain->run->options.quiet)
         drain->report_us = clock_now_us() + QUIET_STOP_US;
 }
 
 void drain_note_stop(struct drain *drain, int number)
 {
     drain->stop = number;
-    drain->members.only_timed = false;
+    drain->members.background_of = 0;
     pids_free(&drain->members.told);
     members_note_sessions(&drain->members);
     await_leftovers(drain, true);
 }
 
-/* Returns whether a script is one command or a chain of them, with no exit and nothing in the background. */
-static bool is_simple(const char *script)
-{
-    for (const char *at = script; (at = strpbrk(at, ";\n&")) != NULL; at++)
-        if (*at != '&' || at == script || (at[-1] != '>' && at[-1] != '&' && at[1] != '&'))
-            return false;
-    return strstr(script, "exit ") == NULL;
-}
-
-/* With pipefail, a healthy script reports SIGPIPE. */
-static bool reports_signal(int status)
+/* A shell or timeout(1) tells by its exit code that its command has died. But git exits with the code of SIGHUP after a
+ * usage error, and with pipefail a healthy script reports SIGPIPE. */
+static bool was_killed(int status)
 {
     int number = WEXITSTATUS(status) - CODE_SIGNAL;
 
-    return number > 0 && number <= SIGTERM && number != SIGPIPE;
+    return WIFSIGNALED(status) || WEXITSTATUS(status) == CODE_TIMED_OUT ||
+           (number > SIGHUP && number <= SIGTERM && number != SIGPIPE);
 }
 
-/* The shell of -c tells by its exit code that its command has died. But git exits with the code of SIGHUP after a usage
- * error, and a terminal that hangs up tells the whole group. */
-static bool ended_by_signal(const struct run_options *options, int status)
+/* On a terminal, `once` must see a Ctrl-C that ends these processes, or it would mark half of the work done. */
+static void await_background(struct drain *drain)
 {
-    if (WIFSIGNALED(status))
-        return true;
-    return options->argv == options->shell && is_simple(options->shell[2]) && reports_signal(status) &&
-           WEXITSTATUS(status) != CODE_SIGNAL + SIGHUP;
+    struct pids left = {0};
+
+    drain->members.background_of = drain->group;
+    members_note_sessions(&drain->members);
+    if (!members_add_children(&drain->members, drain->members.guardian, &left) || left.count > 0)
+        await_leftovers(drain, true);
+    if (drain->awaits && drain->run->options.mode == MODE_ONCE)
+        terminal_take(&drain->run->terminal, drain->group, false);
+    pids_free(&left);
 }
 
-/* timeout(1) signals its whole group, but waits for its child alone. */
-static void await_timed_groups(struct drain *drain)
+/* What a healthy command has started in the background is never killed. */
+static bool kills_leftovers(const struct drain *drain)
 {
-    if (drain->members.latest.timed.count + drain->members.earlier.timed.count == 0)
-        return;
-    await_leftovers(drain, true);
-    drain->members.only_timed = true;
+    return drain->run->options.kill_leftovers && drain->members.background_of == 0;
 }
 
 static void hint_at_forking(const struct run *run)
@@ -129,14 +123,12 @@ void drain_begin(struct drain *drain, int status, bool told)
     drain->active = true;
     if (told)
         await_leftovers(drain, true);
-    else if (ended_by_signal(options, status))
+    else if (was_killed(status))
         await_after_crash(drain);
     else if (options->forking)
         await_members(drain, options->verbose && !options->quiet);
-    else if (WEXITSTATUS(status) == CODE_TIMED_OUT || reports_signal(status))
-        await_timed_groups(drain);
-    if (!drain->awaits && drain->run->lender.count == 0)
-        hint_at_forking(drain->run);
+    else
+        await_background(drain);
 }
 
 void drain_forward(struct drain *drain, int number)
@@ -162,7 +154,9 @@ static bool ignores_keyboard(const struct drain *drain, const struct pids *left)
 
 static const char *advice(const struct drain *drain, const struct pids *left)
 {
-    if (drain->run->options.kill_leftovers)
+    if (drain->members.background_of != 0)
+        return "; to leave a daemon running without the lock, start it with setsid";
+    if (kills_leftovers(drain))
         return "";
     if (ignores_keyboard(drain, left))
         return "; it ignores Ctrl-C, so to end it press Ctrl-Z and type 'kill %'";
@@ -185,6 +179,22 @@ static void report(struct drain *drain, const struct pids *left)
                 drain->run->escaped_name, describe(left, text), advice(drain, left));
 }
 
+static bool spare_waiter(const hf_entry *entry, void *members)
+{
+    char host[HOST_NAME_MAX + 1] = "";
+
+    gethostname(host, sizeof(host) - 1);
+    if (!entry->held && strncmp(host, entry->holder.host, sizeof(entry->holder.host) - 1) == 0)
+        members_spare(members, (pid_t)entry->holder.pid);
+    return true;
+}
+
+/* A script may start its own successor in the background. Each of the two would wait for the other. */
+static void spare_waiters(struct drain *drain)
+{
+    hf_scan(drain->run->client, HF_SCAN_OPTIONS(.name = drain->run->options.name), spare_waiter, &drain->members, NULL);
+}
+
 /* Tells systemd and other clients. A borrowed grant is listed under the outer run. */
 static void post(struct drain *drain, const struct pids *left)
 {
@@ -201,8 +211,7 @@ static void post(struct drain *drain, const struct pids *left)
         leftovers_post(&drain->notice, run->client, run->options.name, is_sole, processes);
 }
 
-/* Each step kills again, since the guardian adopts the children of what was killed. Beside the groups of timeout(1),
- * the command's group was left on purpose. */
+/* Each step kills again, since the guardian adopts the children of what was killed. */
 static void kill_after_grace(struct drain *drain, const struct pids *left)
 {
     struct pids told = {0};
@@ -216,8 +225,7 @@ static void kill_after_grace(struct drain *drain, const struct pids *left)
         log_message("the job has not ended within its --grace: killing %s", describe(left, text));
     drain->killed = true;
     members_signal_groups(left, SIGKILL, &told);
-    if (!drain->members.only_timed)
-        guardian_ask(&drain->run->guardian, SIGKILL);
+    guardian_ask(&drain->run->guardian, SIGKILL);
     pids_free(&told);
 }
 
@@ -226,7 +234,7 @@ static void attend_to(struct drain *drain, const struct pids *left)
     report(drain, left);
     if (drain->has_leftovers)
         post(drain, left);
-    if (drain->has_leftovers && drain->run->options.kill_leftovers)
+    if (drain->has_leftovers && kills_leftovers(drain))
         kill_after_grace(drain, left);
 }
 
@@ -236,6 +244,8 @@ static bool has_members(struct drain *drain)
     struct pids left = {0};
     bool        has_group = kill(-drain->group, 0) == 0 || errno != ESRCH;
 
+    if (drain->members.background_of != 0 && clock_now_us() >= drain->post_us)
+        spare_waiters(drain);
     members_note_sessions(&drain->members);
     bool listed = members_add_children(&drain->members, drain->members.guardian, &left);
     bool remain = left.count > 0 || drain->members.forking || (!listed && has_group);
@@ -273,6 +283,8 @@ void drain_step(struct drain *drain)
     }
     if (!drain->active || (drain->awaits && has_members(drain)) || drain->run->lender.count > 0)
         return;
+    if (drain->members.background_of != 0)
+        hint_at_forking(drain->run);
     lender_close(&drain->run->lender);
     drain->active = false;
     guardian_ask(&drain->run->guardian, GUARDIAN_LET_GO);

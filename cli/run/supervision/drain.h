@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * The *drain* is the time after the command's exit, in which `run` keeps the lock for the processes that remain. A
- * shell dies of SIGTERM at once, while the program that it has started may need minutes to shut down.
+ * shell dies of SIGTERM at once, while the program that it has started may need minutes to shut down. And a script
+ * may exit while the work that it has started in the background goes on.
  *
  * Unless they are a daemon of --forking that nobody has told to stop, these processes are *leftovers*. They may be idle
- * workers that never end, so `run` reports them, and with --kill-leftovers it ends them.
+ * workers that never end, so `run` reports them, and with --kill-leftovers it ends those of a command that was
+ * killed or stopped.
  */
 #ifndef CLI_DRAIN_H
 #define CLI_DRAIN_H

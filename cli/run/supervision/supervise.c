@@ -129,7 +129,7 @@ static void publish_running(const struct run *run, bool running)
 }
 
 /* Names --max-hold or --lease if the command is ended because of that limit. The text is otherwise empty. */
-static const char *describe_limit(const struct run *run, char *text, size_t size)
+static void describe_limit(const struct run *run, char *text, size_t size)
 {
     const struct run_options *options = &run->options;
     bool    by_lease = options->lease_ms > 0 && (options->max_hold_ms == 0 || options->lease_ms < options->max_hold_ms);
@@ -142,7 +142,16 @@ static const char *describe_limit(const struct run *run, char *text, size_t size
     if (limit_ms > 0 && clock_now_us() + lead_us >= run->granted_us + limit_ms * 1000)
         snprintf(text, size, "; it has reached its %s of %s", by_lease ? "--lease" : "--max-hold",
                  duration_format(limit_ms, limit, sizeof(limit)));
-    return text;
+}
+
+/* A broken lock is lost before its deadline is near. */
+static const char *suspect_dump(const struct run *run)
+{
+    bool is_mysql = strncmp(run->store, "mysql:", strlen("mysql:")) == 0;
+
+    if (!is_mysql || clock_now_us() < guardian_due_us(&run->plan, run->guardian.page))
+        return "";
+    return "; MySQL has confirmed no renewal, as happens during a mysqldump without --single-transaction";
 }
 
 static void report_loss(struct supervisor *supervisor)
@@ -158,8 +167,9 @@ static void report_loss(struct supervisor *supervisor)
     lender_close(&supervisor->run->lender);
     publish_running(supervisor->run, false);
     notify_status("the lock %s is lost", supervisor->run->escaped_name);
+    describe_limit(supervisor->run, limit, sizeof(limit));
     log_message("the lock %s is lost or about to expire while the command runs: %s%s", supervisor->run->escaped_name,
-                done[supervisor->run->options.policy], describe_limit(supervisor->run, limit, sizeof(limit)));
+                done[supervisor->run->options.policy], limit[0] != '\0' ? limit : suspect_dump(supervisor->run));
 }
 
 /* Returns the latest time for `run` to act, shortly after the guardian's. */

@@ -24,6 +24,7 @@
 #define LENGTH_MIN_MS 100
 #define LENGTH_MAX_MS (360 * DAY_MS)
 #define FIRST_MONDAY_MS (4 * DAY_MS)
+#define RUNTIME_ZONE "default:"          /* precedes the zone that a runtime such as the JVM has by default */
 #define LAST_LABEL_MS (2000000 * DAY_MS) /* every year up to then has four digits */
 
 static const struct month_unit {
@@ -132,6 +133,9 @@ int hf__calendar_new(hf__calendar **calendar, const char *every, const char *zon
     if (made == NULL)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a calendar");
     made->offset_ms = offset_ms;
+    made->zone_is_default = zone == NULL || strncmp(zone, RUNTIME_ZONE, strlen(RUNTIME_ZONE)) == 0;
+    if (zone != NULL && made->zone_is_default)
+        zone += strlen(RUNTIME_ZONE);
     if (hf__cron_is_meant(every))
         return set_cron(made, every, zone, err);
     if (set_length(made, every, err) != HF_OK)

@@ -11,10 +11,11 @@ typedef struct hf__calendar {
     int64_t  length_ms; /* of the shortest period */
     int64_t  offset_ms;
     hf__zone zone;
-    hf__cron cron; /* if `every` is HF_CRON_EVERY */
+    bool     zone_is_default; /* it is the host's or the runtime's, so other hosts may have another */
+    hf__cron cron;            /* if `every` is HF_CRON_EVERY */
 } hf__calendar;
 
-/* Returns HF_OK, HF_EINVALID or HF_EEXHAUSTED. The caller frees the calendar even after a failure. */
+/* `zone` is as in hf_once_options. Returns HF_OK, HF_EINVALID or HF_EEXHAUSTED. The caller frees the calendar even after a failure. */
 int  hf__calendar_new(hf__calendar **calendar, const char *every, const char *zone, int64_t offset_ms, hf_error *err);
 void hf__calendar_free(hf__calendar *calendar);
 

@@ -232,6 +232,7 @@ int hf__forget_job(hf_client *client, const char *job, int64_t *removed, hf_erro
     bool       was_expected = forget_record(&s, hf__job_record_name(name, job, HF_JOB_AWAITED)), has_run;
 
     forget_runs(&s, job, HF_HISTORY_OTHER, true);
+    forget_record(&s, hf__job_record_name(name, job, HF_JOB_SEEN));
     hf__series_ignore_refusal(&s);
     has_run = forget_runs(&s, job, HF_JOB_BEGUN, false);
     forget_record(&s, hf__job_record_name(name, job, HF_JOB_DONE));

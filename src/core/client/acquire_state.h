@@ -45,25 +45,43 @@ typedef struct hf__bounds {
     bool               fair;       /* the claim is fair if the store allows it, whatever the handle's options */
 } hf__bounds;
 
-/* The search for a run under an earlier schedule; see machines/job_edit.h. */
+enum hf__probe_step {
+    HF__PROBE_NONE,
+    HF__PROBE_RECORD, /* this and the next four look for a run under an earlier schedule; see machines/job_edit.h */
+    HF__PROBE_SEEN,
+    HF__PROBE_ENTRY,
+    HF__PROBE_BEFORE,
+    HF__PROBE_PERIOD,
+    HF__PROBE_OLD_COUNT, /* this and the next look for a run of an old period; see machines/job_past.h */
+    HF__PROBE_OLD_ENTRY
+};
+
+/* The search for a run that has done the work, although the period has no mark. */
 typedef struct hf__job_probe {
-    enum { HF__PROBE_NONE, HF__PROBE_RECORD, HF__PROBE_ENTRY, HF__PROBE_BEFORE, HF__PROBE_PERIOD } step;
-    bool       of_success;  /* the step concerns the last success, and not the last run */
-    bool       is_answered; /* the acquire goes on after the probe's release */
-    hf__period period;      /* this and the writer are from the record */
+    int        step;           /* enum hf__probe_step */
+    bool       is_first_sight; /* of an expression whose time has moved later */
+    bool       of_success;     /* the step concerns the last success, and not the last run */
+    bool       is_answered;    /* the acquire goes on after the probe's release */
+    hf__period period;         /* this and the writer are from the record */
     hf_holder  writer;
 
     int64_t       runs;   /* the number of the job's last run */
     int64_t       number; /* of the run whose entry is read */
     hf__job_turns turns;
+
+    bool   in_other_ring; /* of the history */
+    bool   has_gap;       /* a run of the old period may have left the history */
+    hf_run latest;        /* of the runs of that period; its writer is above */
 } hf__job_probe;
 
 /* What a job adds to an acquire; see machines/job_acquire.h. */
 typedef struct hf__job_acquire {
     hf_lock        *lock;
     hf__period      period;
-    hf__held_grant *grant;  /* of the period; renewed while the acquire waits for the name */
-    hf__held_grant *record; /* being written */
+    hf__held_grant *grant;      /* of the period; renewed while the acquire waits for the name */
+    hf__held_grant *record;     /* being written */
+    hf__held_grant *zone_probe; /* being sent; see machines/job_zone.h */
+    bool            knows_zone;
     bool            recorded;
     bool            restart;   /* the period's grant has ended: undo both claims, and begin again */
     int64_t         end_us;    /* of the period */

@@ -77,6 +77,13 @@ void hf__mark_copy(hf__mark *copy, const hf_once_terms *terms, const hf_mark *ma
     copy->result = hf__result_new(result, copy->status == HF_DONE ? mark->result_len : 0);
 }
 
+void hf__mark_restore(hf__mark *mark, const hf_holder *writer)
+{
+    free(mark->result);
+    *mark = (hf__mark){.status = HF_DONE, .done = true, .holder = *writer, .result = hf__result_new(NULL, 0)};
+    mark->holder.note[0] = '\0';
+}
+
 static void explain(const hf__mark *mark, const hf_lock *lock, hf_error *err)
 {
     char name[HF_SHOWN_NAME], holder[HF_SHOWN_HOLDER], period[48] = "";

@@ -52,6 +52,9 @@ void hf__once_fill_release(const hf__once *once, hf_request *release);
 void hf__mark_copy(hf__mark *copy, const hf_once_terms *terms, const hf_mark *mark, const unsigned char *digest,
                    const void *result);
 
+/* Replaces *mark by that of a success which only a job's records still know. It has no result. */
+void hf__mark_restore(hf__mark *mark, const hf_holder *writer);
+
 /* Under the mutex. Returns the acquire's status and fills *err. For HF_DONE, moves the result to the handle. */
 int hf__mark_report(hf__mark *mark, hf_lock *lock, hf_error *err);
 

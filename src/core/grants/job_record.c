@@ -2,6 +2,8 @@
 /* The two requests that write a record, or an entry of the history. */
 #include "core/grants/job_record.h"
 
+#include <sys/param.h>
+
 #include "base/time/clock.h"
 #include "core/client/client.h"
 #include "core/client/lock.h"
@@ -9,6 +11,8 @@
 #include "core/grants/job_entry.h"
 #include "core/grants/pending_release.h"
 #include "core/values/job.h"
+
+#define PROBE_LEASE_MS 2000 /* needs to outlast only the attempt */
 
 /* A period that is made up would move the job's last success back, and a future one would silence its alert. */
 static bool is_recorded(const hf_lock *lock, const hf__period *period)
@@ -53,6 +57,29 @@ hf__held_grant *hf__job_record_of_success(hf_lock *lock, int64_t took_ms)
     if (record != NULL)
         hf__job_note_add_duration(record->once->note, took_ms);
     return record;
+}
+
+hf__held_grant *hf__job_record_of_sight(hf_lock *lock, const hf__period *period)
+{
+    hf__held_grant *record = record_new(lock, HF_JOB_SEEN, period);
+
+    if (record != NULL)
+        record->optional = true;
+    return record;
+}
+
+hf__held_grant *hf__job_probe_new(hf_lock *lock, const char *name, bool is_of_period)
+{
+    hf_once_terms   terms = {.keep_ms = lock->terms.keep_ms, .digest = {1}};
+    hf__held_grant *held;
+
+    if (is_of_period)
+        memcpy(terms.digest, lock->terms.digest, sizeof terms.digest);
+    if ((held = hf__held_grant_new_derived(lock, name, &terms, lock->note)) == NULL)
+        return NULL;
+    held->claim.fair = false;
+    held->claim.lease_ms = MIN(held->claim.lease_ms, PROBE_LEASE_MS);
+    return held;
 }
 
 hf__held_grant *hf__job_record_begin(hf__held_grant *record, hf_request *request, int64_t deadline_us, bool later)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * A record is a mark that is never done. Each counted grant replaces its note atomically (contract 16), so an attempt
- * and a release write it. Only listings and hf_break() read records, so a failure to write one fails no call.
+ * and a release write it. A failure to write one fails no call.
  * Nor may it use up a call's time: the renewer repeats a failed write, and with `later` makes the first one too.
  *
  * All functions run under the mutex. Those with a request return a claim if the caller must send *request and then call
@@ -16,6 +16,12 @@
 /* These return a new record or NULL. The first also sets lock->entry (job_entry.h). */
 hf__held_grant *hf__job_record_of_run(hf_lock *lock, const hf__period *period);
 hf__held_grant *hf__job_record_of_success(hf_lock *lock, int64_t took_ms);
+hf__held_grant *hf__job_record_of_sight(hf_lock *lock, const hf__period *period);
+
+/* A state machine cannot list marks, so it reads one by a probe: a claim that counts no try, and is released if it is
+ * granted. The store answers a probe of a record with that record, because their digests differ (contract 15). A probe
+ * of a period has the handle's digest instead, and waits for a run in progress. Returns NULL if out of memory. */
+hf__held_grant *hf__job_probe_new(hf_lock *lock, const char *name, bool is_of_period);
 
 /* Takes over a record or an entry, which may be NULL. */
 hf__held_grant *hf__job_record_begin(hf__held_grant *record, hf_request *request, int64_t deadline_us, bool later);

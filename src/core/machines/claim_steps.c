@@ -32,6 +32,7 @@
 #include "core/grants/reentry.h"
 #include "core/machines/job_acquire.h"
 #include "core/machines/job_edit.h"
+#include "core/machines/job_past.h"
 #include "core/machines/wait_status.h"
 #include "core/values/stats.h"
 
@@ -359,7 +360,7 @@ static int new_claim(hf__acquire *a, int64_t now_us)
     if (lock->calendar != NULL && !hf__claim_holds_period(a))
         a->held = hf__job_acquire_claim(&a->job, now_us);
     else if (hf__claim_is_probing(a))
-        a->held = hf__job_edit_probe(&a->job);
+        a->held = hf__job_past_is_searched(&a->job) ? hf__job_past_probe(&a->job) : hf__job_edit_probe(&a->job);
     else
         a->held = hf__held_grant_new(lock, a->by_handle ? lock->number : hf__thread_number(thread), thread);
     a->waiter.wake = on_notification;
@@ -418,6 +419,7 @@ static int claim_name(hf__acquire *a, int64_t now_us)
     a->job.grant = hf__held_grant_ref(a->held);
     a->held->once->terms.counted = a->lock->terms.counted;
     hf__job_edit_begin(&a->job);
+    hf__job_past_begin(&a->job);
     return hf__claim_next_claim(a, now_us);
 }
 

@@ -2,55 +2,62 @@
 /* See job_edit.h. */
 #include "core/machines/job_edit.h"
 
-#include <stdlib.h>
 #include <sys/param.h>
 
 #include "base/time/clock.h"
 #include "core/client/lock.h"
-#include "core/grants/held_grant.h"
+#include "core/grants/job_record.h"
+#include "core/grants/pending_release.h"
+#include "core/machines/job_zone.h"
 #include "core/values/job.h"
 
-#define LEASE_MS 2000 /* needs to outlast only the attempt */
-#define ENTRIES 6     /* so many are read, since a call that may not wait has one server timeout for all requests */
+#define ENTRIES 6 /* so many are read, since a call that may not wait has one server timeout for all requests */
 
 void hf__job_edit_begin(hf__job_acquire *job)
 {
     const hf_lock    *lock = job->lock;
     const hf__period *period = &job->period;
     bool              is_explicit = lock->named.label[0] != '\0' || lock->forgotten_ms == period->start_ms;
-    bool is_late = hf__every_is_cron(period->every) && job->called_ms - period->scheduled_ms > HF_JOB_ON_TIME_MS;
+    bool              is_cron = hf__every_is_cron(period->every);
+    bool              is_late = is_cron
+                                    ? job->called_ms - period->scheduled_ms > HF_JOB_ON_TIME_MS
+                                    : hf__calendar_is_local(lock->calendar) && job->called_ms - period->start_ms > HF_JOB_ON_TIME_MS;
 
     job->probe = (hf__job_probe){.step = is_late && !is_explicit ? HF__PROBE_RECORD : HF__PROBE_NONE};
 }
 
+static hf__held_grant *probe_period(hf_lock *lock, hf__period period)
+{
+    hf_period target;
+
+    hf__job_describe_period(&target, lock->name, &period);
+    return hf__job_probe_new(lock, target.name, true);
+}
+
 hf__held_grant *hf__job_edit_probe(const hf__job_acquire *job)
 {
-    hf_lock        *lock = job->lock;
-    hf_once_terms   terms = {.keep_ms = lock->terms.keep_ms, .digest = {1}};
-    hf_period       target;
-    hf__held_grant *held;
+    const hf__job_probe *probe = &job->probe;
+    hf_lock             *lock = job->lock;
+    char                 name[HF_NAME_MAX + 1];
 
-    if (job->probe.step == HF__PROBE_RECORD) {
-        hf__job_record_name(target.name, lock->name, job->probe.of_success ? HF_JOB_DONE : HF_JOB_BEGUN);
-    } else if (job->probe.step == HF__PROBE_ENTRY) {
-        hf__history_name(target.name, lock->name, false, job->probe.number);
-    } else {
-        bool       is_own = job->probe.step == HF__PROBE_BEFORE;
-        hf__period period = is_own ? hf__job_period_before(&job->period) : job->probe.period;
-        hf__job_describe_period(&target, lock->name, &period);
-        memcpy(terms.digest, lock->terms.digest, sizeof terms.digest);
-    }
-    if ((held = hf__held_grant_new_derived(lock, target.name, &terms, lock->note)) == NULL)
-        return NULL;
-    held->claim.fair = false;
-    held->claim.lease_ms = MIN(held->claim.lease_ms, LEASE_MS);
-    return held;
+    if (probe->step == HF__PROBE_BEFORE)
+        return probe_period(lock, hf__job_period_before(&job->period));
+    if (probe->step == HF__PROBE_PERIOD)
+        return probe_period(lock, probe->period);
+    if (probe->step == HF__PROBE_ENTRY)
+        hf__history_name(name, lock->name, false, probe->number);
+    else if (probe->step == HF__PROBE_SEEN)
+        hf__job_record_name(name, lock->name, HF_JOB_SEEN);
+    else
+        hf__job_record_name(name, lock->name, probe->of_success ? HF_JOB_DONE : HF_JOB_BEGUN);
+    return hf__job_probe_new(lock, name, false);
 }
 
 static void choose_next_record(hf__job_probe *probe)
 {
     probe->step = probe->of_success ? HF__PROBE_NONE : HF__PROBE_RECORD;
     probe->of_success = true;
+    probe->is_first_sight = false;
 }
 
 /* Of the writer's clock and the store's, the earlier one counts, so that one wrong clock skips nothing. */
@@ -63,12 +70,15 @@ static int64_t run_start_ms(const hf_holder *writer, int64_t clock_ms)
 
 static bool has_same_time(const hf__job_acquire *job)
 {
-    return job->probe.period.scheduled_ms == job->period.scheduled_ms;
+    return hf__every_is_cron(job->period.every) && job->probe.period.scheduled_ms == job->period.scheduled_ms;
 }
 
-static void begin_history(hf__job_probe *probe)
+static void begin_history(hf__job_acquire *job)
 {
-    probe->step = probe->runs > 1 && hf__every_is_cron(probe->period.every) ? HF__PROBE_ENTRY : HF__PROBE_PERIOD;
+    hf__job_probe *probe = &job->probe;
+    bool           may_take_turns = hf__every_is_cron(probe->period.every) && hf__every_is_cron(job->period.every);
+
+    probe->step = probe->runs > 1 && may_take_turns ? HF__PROBE_ENTRY : HF__PROBE_PERIOD;
     probe->number = probe->runs;
     probe->turns = (hf__job_turns){0};
 }
@@ -90,6 +100,40 @@ static void take_entry(hf__job_acquire *job, const hf_holder *writer)
         probe->step = HF__PROBE_PERIOD;
 }
 
+static void take_sight(hf__job_acquire *job, const hf_holder *writer)
+{
+    hf__period seen;
+    int64_t    clock_ms;
+    bool is_known = hf__job_note_parse(&seen, &clock_ms, writer->note) && strcmp(seen.every, job->period.every) == 0;
+
+    job->probe.is_first_sight = !is_known || seen.scheduled_ms != job->period.scheduled_ms;
+    if (is_known && seen.end_ms == job->period.start_ms)
+        job->probe.step = HF__PROBE_NONE;
+    else
+        begin_history(job);
+}
+
+/* A run that began after the call has a wrong clock, or ran during the caller's wait. */
+static void compare_with_run(hf__job_acquire *job, int64_t run_ms)
+{
+    hf__job_probe *probe = &job->probe;
+    bool           is_earlier = run_ms <= job->called_ms + HF_JOB_ON_TIME_MS;
+
+    if (is_earlier && hf__job_run_covers(&probe->period, run_ms, &job->period))
+        begin_history(job);
+    else if (is_earlier && hf__job_was_moved_later(&probe->period, &job->period, &job->lock->calendar->zone))
+        probe->step = HF__PROBE_SEEN;
+    else
+        choose_next_record(probe);
+}
+
+/* Two lengths are two schedules of the job, and neither is an edit of the other. */
+static bool is_edit(const hf__period *ran, const hf__period *wanted)
+{
+    return strcmp(ran->every, wanted->every) != 0 &&
+           (hf__every_is_cron(ran->every) || hf__every_is_cron(wanted->every));
+}
+
 /* The periods of one schedule may run in any order. A run that repeats a success was forced, and may be retried. */
 static void take_record(hf__job_acquire *job, const hf_holder *writer)
 {
@@ -98,15 +142,13 @@ static void take_record(hf__job_acquire *job, const hf_holder *writer)
     int64_t        clock_ms;
 
     probe->writer = *writer;
-    if (!hf__job_note_parse(&probe->period, &clock_ms, writer->note) ||
-        strcmp(probe->period.every, job->period.every) == 0 || was_repeated)
+    if (!hf__job_note_parse(&probe->period, &clock_ms, writer->note) || !is_edit(&probe->period, &job->period) ||
+        was_repeated)
         probe->step = HF__PROBE_NONE;
     else if (has_same_time(job))
         probe->step = HF__PROBE_PERIOD;
-    else if (hf__job_run_covers(&probe->period, run_start_ms(writer, clock_ms), &job->period, job->called_ms))
-        begin_history(probe);
     else
-        choose_next_record(probe);
+        compare_with_run(job, run_start_ms(writer, clock_ms));
 }
 
 /* A success outlives its mark, though without its result. A mark that is gone sooner was removed on purpose. */
@@ -115,35 +157,56 @@ static void restore_expired_mark(const hf__job_probe *probe, int64_t keep_ms, hf
     int64_t now_ms = hf__wall_us() / HF_US_PER_MS;
     bool has_expired = now_ms >= hf__job_mark_expiry_ms(&probe->period) && now_ms - probe->writer.since_ms >= keep_ms;
 
-    if (mark->done || !probe->of_success || !has_expired)
-        return;
-    free(mark->result);
-    *mark = (hf__mark){.status = HF_DONE, .done = true, .holder = probe->writer, .result = hf__result_new(NULL, 0)};
-    mark->holder.note[0] = '\0';
+    if (!mark->done && probe->of_success && has_expired)
+        hf__mark_restore(mark, &probe->writer);
 }
 
-bool hf__job_edit_finds_done(hf__job_acquire *job, hf__mark *mark)
+static int take_period(hf__job_acquire *job, hf__mark *mark)
 {
-    if (job->probe.step == HF__PROBE_ENTRY) {
-        take_entry(job, &mark->holder);
-        return false;
-    }
-    if (job->probe.step == HF__PROBE_BEFORE) {
-        job->probe.step = mark->done ? HF__PROBE_NONE : HF__PROBE_PERIOD;
-        return false;
-    }
-    if (job->probe.step == HF__PROBE_RECORD) {
-        if (!job->probe.of_success)
-            job->probe.runs = mark->tries;
-        take_record(job, &mark->holder);
-        if (job->probe.step != HF__PROBE_PERIOD || !has_same_time(job))
-            return false;
-        mark->done = false; /* the caller holds this very period, so it needs no probe */
-    }
+    hf__held_grant *sight;
+
     restore_expired_mark(&job->probe, job->lock->terms.keep_ms, mark);
-    if (mark->done)
-        job->lock->period = job->probe.period;
-    else
+    if (!mark->done) {
         choose_next_record(&job->probe);
-    return mark->done;
+        return HF_OK;
+    }
+    job->lock->period = job->probe.period;
+    if (job->probe.is_first_sight && (sight = hf__job_record_of_sight(job->lock, &job->period)) != NULL)
+        hf__pending_release_add_attempt(sight, hf__now_us());
+    return HF_DONE;
+}
+
+static int take_record_of_run_or_success(hf__job_acquire *job, hf__mark *mark, hf_error *err)
+{
+    hf__job_probe *probe = &job->probe;
+
+    if (!probe->of_success) {
+        probe->runs = mark->tries;
+        if (hf__job_zone_check(job, &mark->holder, err) != HF_OK)
+            return HF_EINVALID;
+    }
+    take_record(job, &mark->holder);
+    if (probe->step != HF__PROBE_PERIOD || !has_same_time(job))
+        return HF_OK;
+    mark->done = false; /* the caller holds this very period, so it needs no probe */
+    return take_period(job, mark);
+}
+
+int hf__job_edit_take(hf__job_acquire *job, hf__mark *mark, hf_error *err)
+{
+    switch (job->probe.step) {
+    case HF__PROBE_RECORD:
+        return take_record_of_run_or_success(job, mark, err);
+    case HF__PROBE_SEEN:
+        take_sight(job, &mark->holder);
+        return HF_OK;
+    case HF__PROBE_ENTRY:
+        take_entry(job, &mark->holder);
+        return HF_OK;
+    case HF__PROBE_BEFORE:
+        job->probe.step = mark->done ? HF__PROBE_NONE : HF__PROBE_PERIOD;
+        return HF_OK;
+    default:
+        return take_period(job, mark);
+    }
 }

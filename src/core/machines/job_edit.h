@@ -10,17 +10,15 @@
  * - It runs if the job's last run already had the new schedule.
  * - It gets the last success if that was for the same scheduled time, and no run has repeated it.
  * - It runs if its expression and that of the last success take turns.
- * - It runs if its time is nearer to the old expression's next time than to the time of the last success.
- * - It gets the last success if its time lies before the start of that success.
- * - It also does if the time of that success has moved later by less than a day, the new schedule has no other time in
- *   the day before that success, and the new time is over a day old.
+ * - It gets the last success if its time lies before the start of that success, unless it is nearer to the old
+ *   expression's next time.
+ * - It also does if the time of that success has moved later. The call then records that the store has seen its
+ *   expression, so its next time counts even if the old expression is still in use.
  * - Otherwise it runs, because its time may still have been to come at the edit.
  * If the mark of that success was removed, the call runs, but only until the mark would have expired by the call's own
- * `keep`.
+ * `keep`. A call with a length above an hour gets the last success of a cron expression whose time is in its period.
  *
- * A state machine cannot list marks, so each read is a probe: a claim that counts no try, and is released if granted.
- * The store answers a probe of a record with that record, because their digests differ (contract 15). A probe of a
- * period waits for a run in progress. All functions run under the mutex.
+ * Each read is a probe (grants/job_record.h). All functions run under the mutex.
  */
 #ifndef HF_CORE_JOB_EDIT_H
 #define HF_CORE_JOB_EDIT_H
@@ -33,8 +31,9 @@ void hf__job_edit_begin(hf__job_acquire *job);
 /* Returns the claim for the present step, or NULL if out of memory. */
 hf__held_grant *hf__job_edit_probe(const hf__job_acquire *job);
 
-/* Takes the mark that the probe has met, which is all zero if there was none. Returns true if the work is done: the
- * handle then has the earlier period, and *mark is the answer. Otherwise it chooses the next step. */
-bool hf__job_edit_finds_done(hf__job_acquire *job, hf__mark *mark);
+/* Takes the mark that the probe has met, which is all zero if there was none. Returns HF_DONE if the work is done: the
+ * handle then has the earlier period, and *mark is the answer. Returns a failure for a zone that differs (job_zone.h).
+ * Otherwise it chooses the next step, and returns HF_OK. */
+int hf__job_edit_take(hf__job_acquire *job, hf__mark *mark, hf_error *err);
 
 #endif

@@ -6,7 +6,7 @@
 
 #include "core/client/acquire_state.h"
 
-/* A job has its name. It writes its record if there is time, and then confirms its period. */
+/* A job has its name. It checks its zone, writes its record if there is time, and then confirms its period. */
 int hf__job_steps_continue(hf__acquire *a, int64_t now_us);
 
 /* An account may lack access to a job's records. */

@@ -77,29 +77,58 @@ int64_t hf__job_tolerance_ms(const hf__period *period)
     return tolerance_ms(hf__every_is_cron(period->every) ? period->shortest_ms : period->end_ms - period->start_ms);
 }
 
-/* The new schedule has replaced the time of the run by one that is some hours later. If that edit had come before the
- * new time, the scheduler would have called within a day. */
-static bool was_moved_later(const hf__period *ran, const hf__period *wanted, int64_t called_ms)
+static bool is_nearer_to_next(const hf__period *ran, const hf__period *wanted)
 {
-    hf__period before;
-
-    return wanted->start_ms < MIN(ran->start_ms + DAY_MS, ran->end_ms) && called_ms - wanted->start_ms > DAY_MS &&
-           hf__calendar_extend(&before, wanted, NULL, wanted->start_ms - 1) && before.start_ms < ran->start_ms - DAY_MS;
+    return ran->end_ms - wanted->start_ms < wanted->start_ms - ran->start_ms;
 }
 
 /* A retry of an earlier scheduled time may begin together with the first call for the wanted one. However
  * late it begins, it does not cover a time that has taken the place of its schedule's next one. */
-bool hf__job_run_covers(const hf__period *ran, int64_t run_ms, const hf__period *wanted, int64_t called_ms)
+bool hf__job_run_covers(const hf__period *ran, int64_t run_ms, const hf__period *wanted)
 {
     bool is_for_earlier_time = hf__every_is_cron(ran->every) && ran->scheduled_ms < wanted->scheduled_ms;
-    bool is_nearer_to_next = ran->end_ms - wanted->start_ms < wanted->start_ms - ran->start_ms;
 
-    if (run_ms > called_ms + HF_JOB_ON_TIME_MS) /* by a wrong clock, or during the caller's wait */
+    if (!hf__every_is_cron(wanted->every))
+        return wanted->start_ms <= ran->scheduled_ms && ran->scheduled_ms < wanted->end_ms;
+    if (is_for_earlier_time && is_nearer_to_next(ran, wanted))
         return false;
-    if (is_for_earlier_time && is_nearer_to_next)
+    return wanted->scheduled_ms < run_ms + (is_for_earlier_time ? -HF_JOB_ON_TIME_MS : TOLERANCE_MS);
+}
+
+static bool have_same_date(const hf__zone *zone, int64_t a_ms, int64_t b_ms)
+{
+    return hf__zone_local_ms(zone, a_ms) / DAY_MS == hf__zone_local_ms(zone, b_ms) / DAY_MS;
+}
+
+/* The wanted time may instead stand for the old schedule's next one, or the new schedule may have both times. */
+bool hf__job_was_moved_later(const hf__period *ran, const hf__period *wanted, const hf__zone *zone)
+{
+    bool stays_in_its_day =
+        have_same_date(zone, ran->start_ms, wanted->start_ms) && !have_same_date(zone, wanted->start_ms, ran->end_ms);
+    hf__period before;
+
+    return hf__every_is_cron(wanted->every) && ran->start_ms < wanted->start_ms &&
+           (!is_nearer_to_next(ran, wanted) || stays_in_its_day) &&
+           hf__calendar_extend(&before, wanted, NULL, wanted->start_ms - 1) &&
+           before.scheduled_ms < MAX(ran->start_ms, ran->scheduled_ms);
+}
+
+/* The clocks are compared at the time of the run, because a zone's rules may have changed since. If two zones part
+ * after that time, the first host that runs the job tells the other. */
+bool hf__job_zone_differs(const hf__period *ran, const hf__period *wanted, const hf__calendar *calendar)
+{
+    const hf__cron   *cron = &calendar->cron;
+    const hf__zone   *own = &calendar->zone;
+    int64_t           at_ms = wanted->scheduled_ms;
+    hf__cron_schedule schedule;
+
+    if (!hf__every_is_cron(wanted->every) || !hf__every_is_cron(ran->every) || !hf__cron_decode(&schedule, ran->code))
         return false;
-    return wanted->scheduled_ms < run_ms + (is_for_earlier_time ? -HF_JOB_ON_TIME_MS : TOLERANCE_MS) ||
-           was_moved_later(ran, wanted, called_ms);
+    hf__zone other = {.rule = schedule.rule};
+    if (hf__zone_local_ms(&other, ran->scheduled_ms) == hf__zone_local_ms(own, ran->scheduled_ms))
+        return false;
+    return hf__cron_latest(cron, &other, at_ms) != at_ms ||
+           hf__cron_next(cron, &other, at_ms) != hf__cron_next(cron, own, at_ms);
 }
 
 /* An edit of a cron expression may make a period much longer, and its mark must then still be there. */

@@ -7,6 +7,7 @@
  *      #holdfast-job:NAME                  a record of the last run (job_record.h)
  *      #holdfast-job-done:NAME             a record of the last success
  *      #holdfast-job-expected:NAME         a record of the period in which the job was first expected
+ *      #holdfast-job.seen:NAME             a record of the last period that was skipped as a moved time (job_edit.h)
  *
  * The records of all jobs sort together, so a list of jobs passes over no other marks.
  *
@@ -22,6 +23,7 @@
 #define HF_JOB_OUTCOMES HF_JOB_INFIX "-" /* begins the next two, so one scan reads both */
 #define HF_JOB_DONE HF_JOB_OUTCOMES "done:"
 #define HF_JOB_AWAITED HF_JOB_OUTCOMES "expected:"
+#define HF_JOB_SEEN HF_JOB_INFIX ".seen:"
 #define HF_JOB_NOTE_SIZE sizeof((hf_holder *)0)->note
 #define HF_JOB_RECORD_LEASE_MS 5000 /* a writer that dies blocks the record this long at most */
 #define HF_JOB_ON_TIME_MS 60000     /* a call so near to a scheduled time was started for that time */
@@ -37,8 +39,14 @@ bool hf__job_infer_period(hf__period *period, const hf__period *known, int64_t b
 int64_t hf__job_tolerance_ms(const hf__period *period);
 
 /* Whether a run under another schedule, which began at run_ms for the period `ran`, has done the work of a call for
- * the period `wanted` of a cron expression. */
-bool hf__job_run_covers(const hf__period *ran, int64_t run_ms, const hf__period *wanted, int64_t called_ms);
+ * the period `wanted`. One of the two schedules is a cron expression. */
+bool hf__job_run_covers(const hf__period *ran, int64_t run_ms, const hf__period *wanted);
+
+/* Whether the wanted time of a cron expression is a later one that has taken the place of the period `ran`. */
+bool hf__job_was_moved_later(const hf__period *ran, const hf__period *wanted, const hf__zone *zone);
+
+/* Whether the period `ran` had another zone than this calendar, and the wanted period would be another in that zone. */
+bool hf__job_zone_differs(const hf__period *ran, const hf__period *wanted, const hf__calendar *calendar);
 
 /* A period's mark lasts at least this long after it was written, and after the period's end. */
 int64_t hf__job_grace_ms(const hf__calendar *calendar, const hf__period *period);

@@ -115,8 +115,7 @@ bool hf__exam_run(hf__exam *exam, const char *name)
 
 void hf__exam_run_rest(hf__exam *exam)
 {
-    static const char *const topics[] = {"engines", "anonymous", "rules",    "marks",
-                                         "pruning", "holders",   "sessions"};
+    static const char *const topics[] = {"engines", "anonymous", "rules", "marks", "pruning", "holders", "sessions"};
 
     for (size_t i = 0; i < sizeof topics / sizeof topics[0]; i++)
         hf__exam_run(exam, topics[i]);

@@ -4,9 +4,12 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/time/clock.h"
 #include "core/values/job.h"
+
+#define START_MAX_MS INT64_C(3600000) /* a scheduler may start a job this late, but within half of its period */
 
 static bool has_same_length(const hf__job_record *a, const hf__job_record *b)
 {
@@ -188,6 +191,22 @@ static void describe_success(hf_job *job, const hf__job_record *begun, const hf_
         job->took_ms = done->mark.holder.since_ms - begun->mark.holder.since_ms;
 }
 
+/* A cron expression tells when the next run should have begun. That period may have been done in advance. */
+static bool has_missed_its_time(hf__series *s, const hf_job *job, const hf__job_record *begun, int64_t now_ms)
+{
+    const hf__job_times *times = &begun->times;
+    hf__period           current;
+    bool                 is_done;
+
+    if (!hf__every_is_cron(begun->period.every) ||
+        now_ms <= times->end_ms + MIN((times->next_end_ms - times->end_ms) / 2, START_MAX_MS) ||
+        !hf__calendar_extend(&current, &begun->period, NULL, now_ms))
+        return false;
+    is_done = was_done_by(s, job, &current, INT64_MAX);
+    hf__series_ignore_refusal(s);
+    return !is_done && job->due_ms <= current.end_ms;
+}
+
 /* The next period has new tries, and the mark of a success may have expired. */
 static int state_after_period(const hf_job *job, const hf__job_records *records, int64_t now_ms)
 {
@@ -220,6 +239,9 @@ void hf__job_describe(hf__series *s, hf_job *job, hf__job_records *records)
             job->due_ms = due_ms(s, job, records);
     }
     postpone(s, job, schedule, now_ms);
-    if (job->state != HF_JOB_RUNNING && now_ms > schedule->times.end_ms)
-        job->state = state_after_period(job, records, now_ms);
+    if (job->state == HF_JOB_RUNNING || now_ms <= schedule->times.end_ms)
+        return;
+    job->state = state_after_period(job, records, now_ms);
+    if (job->state != HF_JOB_MISSED && has_missed_its_time(s, job, schedule, now_ms))
+        job->state = HF_JOB_MISSED;
 }

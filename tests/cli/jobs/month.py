@@ -123,7 +123,11 @@ class Month:
             overdue, row = job.is_overdue(self.now, self.began), rows[job.name]
             state = job.state(self.now, overdue)
             self.compare(f"states: {state}", job.name, (row["state"], row["overdue"]), (state, overdue))
-            code = 82 if overdue or state == "given up" else code
+            has_gap = f" {job.name} has missed ".encode() in checked.stderr
+            if has_gap:
+                recorded_days = [run.day for run in job.runs if not run.released]
+                self.compare("gaps", job.name, job.day(self.now) - 1 in recorded_days, False)
+            code = 82 if overdue or has_gap or state in ("given up", "failed") else code
         self.compare(f"checks: {code}", prefix, checked.returncode, code)
 
     def check_history(self, job):

@@ -6,7 +6,7 @@ import json
 
 from cell import Cell
 from client import Client
-from factors import REDIS
+from factors import LAST_YEAR, REDIS
 from steps import exits, rival_of
 from trial import NOON_HOURS, Trial, expect
 
@@ -42,7 +42,7 @@ def check_grant(trial: Trial, cell: Cell, holder: Client) -> None:
     if cell.has("every"):
         hours = NOON_HOURS - (18 if cell["every"] == "shifted" else 0)
         day = (datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(hours=hours)).date()
-        label = "2020-Q1" if cell["every"] == "named" else str(day)
+        label = LAST_YEAR if cell["every"] == "named" else str(day)
         expect(holder.given["period"] == label, f"HOLDFAST_PERIOD is '{holder.given['period']}', not {label}")
     if cell.has("probe") and holder.is_working:
         expect((trial.folder / "probe-0").read_text().split() == ["running"], "the probe file does not say 'running'")

@@ -5,8 +5,10 @@ A value has a label and a text, which is words of the command line or options of
 its default. Names in braces are filled in for each cell.
 """
 
+import time
 from dataclasses import dataclass
 
+LAST_YEAR = str(time.gmtime().tm_year - 1)
 REDIS = ("redis", "redis-sentinel", "redis-cluster", "redlock")
 DATABASES = ("mysql", "postgresql")
 WITH_LOGIN = (*REDIS, "zookeeper", "etcd", *DATABASES)
@@ -84,7 +86,7 @@ FLAGS = (
             "no": "",
             "day": "--every=day",
             "shifted": "--every=day --zone={zone} --offset=18h",
-            "named": "--every=quarter --period=2020-Q1",
+            "named": f"--every=year --period={LAST_YEAR}",
         },
         but("redlock"),
         ("once",),

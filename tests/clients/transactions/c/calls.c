@@ -316,7 +316,8 @@ static void a_refused_commit_is_not_in_doubt(void **state)
 static void a_period_is_checked_in_the_database(void **state)
 {
     const hf_tx_options *current = HF_TX_OPTIONS(.key = "a", .every = "360d");
-    const hf_tx_options *past = HF_TX_OPTIONS(.key = "fee", .every = "day", .period = "2020-02-02");
+    const hf_tx_options *past =
+        HF_TX_OPTIONS(.key = "fee", .every = "day", .period = "2020-02-02", .keep_ms = HF_LEASE_MAX_MS);
 
     expect(HF_OK, run(add_item, NULL, current));
     expect(HF_OK, run(add_item, NULL, past));

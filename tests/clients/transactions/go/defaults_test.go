@@ -88,7 +88,7 @@ func TestTheWaitInTheDatabaseAlwaysHasALimit(t *testing.T) {
 
 func TestAPeriodThatWasMadeUpElsewhereIsNotSkipped(t *testing.T) {
 	forEachServer(t, func(t trial) {
-		period := []holdfast.Option{holdfast.Every("year"), holdfast.Period("2020")}
+		period := []holdfast.Option{holdfast.Every("year"), holdfast.Period("2020"), holdfast.Keep(366 * 24 * time.Hour)}
 		work := func(context.Context, *holdfast.Grant) ([]byte, error) { return nil, nil }
 		must(t.store.Once(ctx, t.name, work, period...))
 		options := append(period, holdfast.Key(t.name))

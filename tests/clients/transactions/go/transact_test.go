@@ -312,7 +312,7 @@ func TestAsJSONGivesEveryCallerTheCopy(t *testing.T) {
 			return &user{1<<62 + 1, "secret", 3}, errOf(tx.Exec(t.deposit()))
 		}
 		plain := []holdfast.Option{holdfast.Key(t.name), holdfast.AsJSON()}
-		periodic := append(plain, holdfast.Every("day"), holdfast.Period("2020-02-29"))
+		periodic := append(plain, holdfast.Every("day"), holdfast.Period("2020-02-29"), holdfast.Keep(366*24*time.Hour))
 		for _, options := range [][]holdfast.Option{plain, plain, periodic, periodic} {
 			got, err := holdfast.TransactResult(ctx, t.store, db, nil, work, options...)
 			if err != nil || *got != (user{ID: 1<<62 + 1}) {
@@ -333,7 +333,8 @@ func TestAPeriodHasItsLabelAndALimitedResult(t *testing.T) {
 				return holdfast.PeriodOf(ctx) + strings.Repeat(" ", padding), errOf(tx.Exec(t.deposit()))
 			}
 			return holdfast.TransactResult(ctx, t.store, db, t.names, work,
-				holdfast.Key(t.name), holdfast.Every("day"), holdfast.Period("2020-02-29"), holdfast.Wait(patience))
+				holdfast.Key(t.name), holdfast.Every("day"), holdfast.Period("2020-02-29"), holdfast.Wait(patience),
+				holdfast.Keep(366*24*time.Hour))
 		}
 		t.expect(errOf(run(64<<10)), holdfast.ErrInvalid)
 		if first, second := must(run(0)), must(run(1)); first != "2020-02-29" || second != first {

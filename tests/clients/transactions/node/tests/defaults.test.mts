@@ -35,7 +35,7 @@ withLibraries((library, target) => {
   }
 
   test('a period that another database has made up is not skipped', async () => {
-    const [key, terms] = [newName(), { every: 'year', period: '2020' }];
+    const [key, terms] = [newName(), { every: 'year', period: '2020', keep: 366 * 86_400_000 }];
     await store.once(key, () => {}, terms);
     await refused(store.transaction([], beginOf(library), never, { key, ...terms }), 'HF_MISMATCH');
   });

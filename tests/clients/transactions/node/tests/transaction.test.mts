@@ -63,7 +63,7 @@ withLibraries((library, target) => {
   });
 
   test('a period that was made up is done once', async () => {
-    const options = { key: newName(), every: 'day', period: '2020-02-29' };
+    const options = { key: newName(), every: 'day', period: '2020-02-29', keep: 366 * 86_400_000 };
     await store.transaction([], begin, () => 'mailed', options);
     assert.equal(await store.transaction([], begin, never, options), 'mailed');
   });

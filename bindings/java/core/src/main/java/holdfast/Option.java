@@ -354,18 +354,22 @@ public final class Option {
      * @return an option for work with {@link #every}
      */
     public static Option zone(ZoneId zone) {
+        return new Option("zone", nameOf(zone));
+    }
+
+    private static String nameOf(ZoneId zone) {
         ZoneId normalized = zone.normalized();
-        return new Option("zone", normalized.equals(ZoneOffset.UTC) ? "UTC" : normalized.getId());
+        return normalized.equals(ZoneOffset.UTC) ? "UTC" : normalized.getId();
     }
 
     /**
      * Makes the periods follow the JVM's present default time zone, as {@code @Scheduled} and {@code LocalDate.now()}
-     * do. See {@link #zone} before you add it to a job that has run before.
+     * do. A call fails with {@code HF_EINVALID} if the zone of the job's last run gives a cron expression other times.
      *
      * @return an option for work with {@link #every}
      */
     public static Option jvmZone() {
-        return zone(ZoneId.systemDefault());
+        return new Option("zone", "default:" + nameOf(ZoneId.systemDefault()));
     }
 
     /**

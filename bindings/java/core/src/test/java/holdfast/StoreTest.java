@@ -126,7 +126,11 @@ class StoreTest {
         assertThrows(IOException.class, () -> store.once("a", fails, Option.tries(1), KEEP));
         assertCode("HF_GAVE_UP", () -> store.once("a", fails, Option.tries(1), KEEP));
         Option[] day = {
-            Option.every("day"), Option.zone(ZoneOffset.UTC), Option.offset(HOUR), Option.period("2020-02-29")
+            Option.every("day"),
+            Option.zone(ZoneOffset.UTC),
+            Option.offset(HOUR),
+            Option.period("2020-02-29"),
+            Option.keep(Duration.ofDays(366))
         };
         store.once("b", Grant::period, day);
         assertEquals("2020-02-29", store.once("b", fails, day));

@@ -257,7 +257,8 @@ final class Settings {
         ZoneId zone = once.zone().isEmpty() ? zoneOfScheduler(zoneOfSchedules()) : parseZone(resolve(once.zone()));
         if (schedules.stream().anyMatch(this::isTurnedOn) && hasScheduling()) Zones.check(zone, method);
         onceOptions.add(Option.every(every));
-        onceOptions.add(Option.zone(zone));
+        boolean hasNoZone = once.zone().isEmpty() && zoneOfSchedules().isEmpty();
+        onceOptions.add(hasNoZone ? Option.jvmZone() : Option.zone(zone));
         if (offset != null) onceOptions.add(Option.offset(offset));
         if (!followsSchedule()) requireNoSkippedTimes(periods, zone);
     }

@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: MIT */
+/* See job_zone.h. */
+#include "core/machines/job_zone.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/error.h"
+#include "base/name.h"
+#include "core/client/lock.h"
+#include "core/values/job.h"
+
+#define OFFSET_SIZE 32
+#define SHOWN_JOB 100
+#define SHOWN_HOST 64
+
+bool hf__job_zone_is_unchecked(const hf__job_acquire *job)
+{
+    return !job->knows_zone && job->lock->calendar->zone_is_default && hf__every_is_cron(job->period.every);
+}
+
+static const char *show_offset(char text[OFFSET_SIZE], const hf__zone *zone, int64_t at_ms)
+{
+    int minutes = (int)((hf__zone_local_ms(zone, at_ms) - at_ms) / 60000);
+
+    snprintf(text, OFFSET_SIZE, "UTC%c%02d:%02d", minutes < 0 ? '-' : '+', abs(minutes) / 60, abs(minutes) % 60);
+    return text;
+}
+
+static int refuse(const hf_lock *lock, const hf__period *ran, const hf_holder *writer, hf_error *err)
+{
+    char              name[SHOWN_JOB], host[SHOWN_HOST], theirs[OFFSET_SIZE], ours[OFFSET_SIZE];
+    hf__cron_schedule schedule;
+
+    hf__cron_decode(&schedule, ran->code);
+    return hf__fail(err, HF_EINVALID,
+                    "\"%s\" last ran on %s in the time zone %s, but this caller's default zone is %s, so it would run "
+                    "at both times; give all its callers the same zone (--zone, or the option zone)",
+                    hf__name_show(lock->name, lock->name_len, name, sizeof name),
+                    hf__name_show(writer->host, strnlen(writer->host, sizeof writer->host), host, sizeof host),
+                    show_offset(theirs, &(hf__zone){.rule = schedule.rule}, ran->scheduled_ms),
+                    show_offset(ours, &lock->calendar->zone, ran->scheduled_ms));
+}
+
+int hf__job_zone_check(hf__job_acquire *job, const hf_holder *writer, hf_error *err)
+{
+    hf__period ran;
+    int64_t    clock_ms;
+
+    if (!hf__job_zone_is_unchecked(job) || !hf__job_note_parse(&ran, &clock_ms, writer->note))
+        return HF_OK;
+    job->knows_zone = hf__every_is_cron(ran.every);
+    return hf__job_zone_differs(&ran, &job->period, job->lock->calendar) ? refuse(job->lock, &ran, writer, err) : HF_OK;
+}

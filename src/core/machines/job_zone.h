@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * In two zones a cron expression has different times, so two hosts would each run the job. The record of the last run
+ * has its zone, and a caller that was given no zone must agree with it.
+ *
+ * The caller reads that record while it holds the job's name, because a new job's first callers may start together. A
+ * late call may have met the record before (job_edit.h). These functions run under the mutex.
+ */
+#ifndef HF_CORE_JOB_ZONE_H
+#define HF_CORE_JOB_ZONE_H
+
+#include "core/client/acquire_state.h"
+
+/* Whether the caller has yet to read the record. */
+bool hf__job_zone_is_unchecked(const hf__job_acquire *job);
+
+/* Takes the writer of the record, which is all zero if there is none. Returns HF_OK or HF_EINVALID. */
+int hf__job_zone_check(hf__job_acquire *job, const hf_holder *writer, hf_error *err);
+
+#endif
