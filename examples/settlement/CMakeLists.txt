@@ -17,7 +17,7 @@ add_executable(settlement-generate demo/generate.c)
 add_library(settlement_parts STATIC
             settle.c orders.c ledger.c
             db/db.c db/db_sqlite.c
-            support/die.c support/requests.c support/table.c
+            support/die.c support/requests.c
             demo/fault.c demo/folder.c demo/process.c demo/progress.c demo/report.c demo/run.c demo/shared.c
             demo/supervisor.c demo/sweep.c demo/worker.c)
 target_include_directories(settlement_parts PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} PRIVATE ${CSV_INCLUDE})

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: MIT
 """Settles repeated requests on eight processes, and charges each order once. The locks are in $HOLDFAST_STORE."""
 
+import csv
+import re
 import sqlite3
 import sys
 from collections import Counter
@@ -8,12 +10,26 @@ from contextlib import closing
 from multiprocessing import Pool
 
 import holdfast
-from spreadsheet import read_requests
 
 CHARGED, DECLINED, MAX_CENTS = 1, 2, 4000
 SCHEMA = """PRAGMA journal_mode = WAL;
 CREATE TABLE IF NOT EXISTS settlement_entries(id VARCHAR(24) NOT NULL, answer INTEGER, amount_cents BIGINT);
 CREATE INDEX IF NOT EXISTS settlement_entries_by_id ON settlement_entries(id);"""
+
+
+def read_requests(path: str) -> list[tuple[str, int]]:
+    """Two spellings of one order, such as 700001 and 700001.0, would be two charges."""
+    requests = []
+    with open(path, encoding="utf-8-sig", errors="replace", newline="") as file:
+        rows = csv.DictReader(file, restval="", strict=True)
+        if not {"order", "amount_cents"} <= set(rows.fieldnames or ()):
+            raise ValueError(f"{path}:1: name the columns order and amount_cents, in UTF-8 and with commas")
+        for row in rows:
+            order, cents = row["order"].strip(), row["amount_cents"].strip()
+            if None in row or not re.fullmatch(r"[\w-]+ 0*[1-9]\d{0,17}", f"{order} {cents}", re.ASCII):
+                raise ValueError(f"{path}:{rows.line_num}: give each column one value, an id as the order, and whole cents")
+            requests.append((order, int(cents)))
+    return requests
 
 
 def settle(ledger: str, order: str, cents: int, tries: int = 3) -> str:
@@ -48,5 +64,5 @@ def main(requests_path: str, ledger: str) -> int:
 if __name__ == "__main__":
     try:
         sys.exit(main(*sys.argv[1:]) if len(sys.argv) == 3 else "usage: settlement.py REQUESTS.csv LEDGER.db")
-    except (OSError, ValueError, sqlite3.Error, holdfast.Error) as error:
+    except (OSError, ValueError, csv.Error, sqlite3.Error, holdfast.Error) as error:
         sys.exit(f"settlement: {error}")

@@ -70,20 +70,16 @@ def settle(content):
 @pytest.mark.parametrize(
     ("content", "expected"),
     [
-        (
-            b"\xef\xbb\xbfJune\r\n\r\nOrder;Amount (cents)\r\n1;5\r\n;\r\n2;7,00\r\nTotal;12\r\n",
-            "2 orders, 0 unsettled",
-        ),
-        ("order\tamount_cents\n1\t5\n".encode("utf-16"), "1 orders, 0 unsettled"),
-        (b"order,amount_cents\n1,5\n\n2,3.477\n", "r.csv:4: amount_cents is '3.477'"),
-        (b"order,amount_cents\n7.00E+05,5\n", "r.csv:2: order is"),
-        (b"order,amount_cents\n700001.0,5\n", "r.csv:2: order is"),
-        (b"order,amount_cents\n#N/A,5\n", "r.csv:2: order is"),
-        (b'order,amount_cents,note\n1,5,"open\n2,6,\n', "r.csv:2: unexpected end of data; check the quotes"),
-        (b"", "no line names the columns"),
+        ("order,amount_cents\r\n1,5\r\n\r\n2,6\r\n".encode("utf-8-sig"), "2 orders, 0 unsettled"),
+        ("order,amount_cents\n1,5\n".encode("utf-16"), "r.csv:1: name the columns"),
+        (b"order,amount_cents\n1,5\n\n2,3.477\n", "r.csv:4: give each column"),
+        (b"order,amount_cents\n1,3,477\n", "r.csv:2: give each column"),
+        (b"order,amount_cents\n7.00E+05,5\n", "r.csv:2: give each column"),
+        (b'order,amount_cents,note\n1,5,"open\n2,6,\n', "unexpected end of data"),
+        (b"", "r.csv:1: name the columns"),
     ],
 )
-def test_the_demo_reads_a_spreadsheet(content, expected):
+def test_the_demo_reads_its_requests(content, expected):
     assert expected in settle(content)
 
 
