@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "base/hex.h"
 #include "base/os/system.h"
 
 static bool (*fill)(void *bytes, size_t count) = hf__os_random;
@@ -34,38 +35,24 @@ int64_t hf__random_below(int64_t bound)
 
 void hf__id_hex(const hf_id *id, char hex[HF_ID_HEX])
 {
-    static const char digits[] = "0123456789abcdef";
-
-    for (size_t i = 0; i < sizeof id->bytes; i++) {
-        hex[2 * i] = digits[id->bytes[i] >> 4];
-        hex[2 * i + 1] = digits[id->bytes[i] & 15];
-    }
-    hex[HF_ID_HEX - 1] = '\0';
+    hf__hex_write(hex, id->bytes, sizeof id->bytes);
 }
 
-static int digit_value(char c)
+char *hf__id_uuid(const hf_id *id, char text[HF_ID_UUID])
 {
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    if (c >= 'a' && c <= 'f')
-        return c - 'a' + 10;
-    if (c >= 'A' && c <= 'F')
-        return c - 'A' + 10;
-    return -1;
+    static const size_t groups[] = {4, 2, 2, 2, 6};
+
+    for (size_t i = 0, at = 0; at < sizeof id->bytes; at += groups[i++]) {
+        if (i > 0)
+            *text++ = '-';
+        text = hf__hex_write(text, id->bytes + at, groups[i]);
+    }
+    return text;
 }
 
 bool hf__id_parse(hf_id *id, const char *hex)
 {
-    if (strlen(hex) != HF_ID_HEX - 1)
-        return false;
-    for (size_t i = 0; i < sizeof id->bytes; i++) {
-        int high = digit_value(hex[2 * i]);
-        int low = digit_value(hex[2 * i + 1]);
-        if (high < 0 || low < 0)
-            return false;
-        id->bytes[i] = (unsigned char)(high << 4 | low);
-    }
-    return true;
+    return strlen(hex) == HF_ID_HEX - 1 && hf__hex_read(id->bytes, sizeof id->bytes, hex);
 }
 
 bool hf__id_equal(const hf_id *a, const hf_id *b)

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "base/unicode.h"
 
+#include <string.h>
+
 bool hf__is_character(long code)
 {
     return code >= 0 && code <= 0x10ffff && (code < HF_HIGH_SURROGATES || code >= HF_SURROGATES_END);
@@ -12,27 +14,25 @@ static int further_bytes(long code)
     return (code >= 0x80) + (code >= 0x800) + (code >= 0x10000);
 }
 
-static long read_utf8(const unsigned char **at)
+size_t hf__utf8_length(const unsigned char *bytes, size_t len)
 {
-    long code = *(*at)++;
+    long code = bytes[0];
     int  further = (code >= 0xc0) + (code >= 0xe0) + (code >= 0xf0);
 
     if (further > 0)
         code &= 0x7f >> further;
-    for (int i = 0; i < further; i++) {
-        if ((**at & 0xc0) != 0x80)
-            return HF_NOT_A_CHARACTER;
-        code = code << 6 | (*(*at)++ & 0x3f);
+    for (int i = 1; i <= further; i++) {
+        if ((size_t)i >= len || (bytes[i] & 0xc0) != 0x80)
+            return 0;
+        code = code << 6 | (bytes[i] & 0x3f);
     }
-    return further == further_bytes(code) ? code : HF_NOT_A_CHARACTER;
+    return further == further_bytes(code) && hf__is_character(code) ? (size_t)further + 1 : 0;
 }
 
 bool hf__is_utf8(const char *text)
 {
-    const unsigned char *at = (const unsigned char *)text;
-
-    while (*at != '\0')
-        if (!hf__is_character(read_utf8(&at)))
+    for (size_t left = strlen(text), step; left > 0; left -= step, text += step)
+        if ((step = hf__utf8_length((const unsigned char *)text, left)) == 0)
             return false;
     return true;
 }

@@ -14,4 +14,7 @@ bool hf__is_character(long code);
 bool hf__is_utf8(const char *text);
 void hf__utf8_add(hf__buffer *to, long code);
 
+/* Returns the length of the first character of one or more bytes, or 0 if it is not valid. */
+size_t hf__utf8_length(const unsigned char *bytes, size_t len);
+
 #endif

@@ -7,6 +7,7 @@
 
 #include "base/buffer.h"
 #include "base/error.h"
+#include "base/hex.h"
 #include "guards/rule.h"
 
 #define IS_BYPASSED "UNIX_TIMESTAMP() < @holdfast_bypass_until"
@@ -73,8 +74,7 @@ static void put_text(hf__buffer *sql, const char *text)
         return;
     }
     put(sql, "_utf8mb4 0x");
-    for (; *text != '\0'; text++)
-        hf__buffer_print(sql, "%02x", (unsigned char)*text);
+    hf__hex_add(sql, text, strlen(text));
 }
 
 /* FNV-1a. The names of stored triggers depend on it. */

@@ -10,6 +10,7 @@
 #include <time.h>
 
 #include "base/error.h"
+#include "base/hex.h"
 #include "base/os/poll.h"
 #include "base/time/clock.h"
 #include "stores/postgres/dialect.h"
@@ -55,19 +56,12 @@ static int64_t number_of(const char *text, size_t len)
     return negative ? -number : number;
 }
 
-static int digit(char c)
-{
-    return c <= '9' ? c - '0' : (c | 32) - 'a' + 10;
-}
-
 /* Decodes bytea in the session's hex format: "\x6a6f62". */
 static size_t decode(unsigned char *to, const char *text, size_t len)
 {
-    size_t count = 0;
+    size_t count = len < 2 ? 0 : len / 2 - 1;
 
-    for (size_t i = 2; i + 1 < len; i += 2)
-        to[count++] = (unsigned char)(digit(text[i]) << 4 | digit(text[i + 1]));
-    return count;
+    return count > 0 && hf__hex_read(to, count, text + 2) ? count : 0;
 }
 
 static bool grow_scratch(hf__pg_conn *conn, const PGresult *result, int row, int count)

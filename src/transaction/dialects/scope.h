@@ -6,11 +6,11 @@
 #ifndef HF_TRANSACTION_SCOPE_H
 #define HF_TRANSACTION_SCOPE_H
 
+#include "base/hex.h"
 #include "base/id.h"
 #include "base/name.h"
 #include "transaction/session/session.h"
 #include "transaction/session/wait.h"
-#include "transaction/values/hex.h"
 
 typedef struct hf__stamps {
     char (*each)[HF_STAMP_SIZE]; /* sorted, so that all transactions lock their rows in one order */

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/error.h"
+#include "base/hex.h"
 #include "base/name.h"
-#include "transaction/values/hex.h"
 
 int hf__names_check(const char *const names[], size_t count, hf_error *err)
 {

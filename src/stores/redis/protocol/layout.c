@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/id.h"
+
 #define HALF_DIGITS (HF__DECIMAL_DIGITS / 2)
 #define UUID_LEN (HF__UUID_TEXT - 1)
 
@@ -23,20 +25,11 @@ static bool add_string(hf__buffer *buffer, const char *string)
 /* A version 8 (custom) UUID of RFC 9562. All bits are random except version and variant. */
 void hf__layout_uuid(const hf_id *client, char uuid[HF__UUID_TEXT])
 {
-    static const char digits[] = "0123456789abcdef";
-    unsigned char     bytes[sizeof client->bytes];
-    char             *out = uuid;
+    hf_id id = *client;
 
-    memcpy(bytes, client->bytes, sizeof bytes);
-    bytes[6] = (unsigned char)((bytes[6] & 0x0f) | 0x80);
-    bytes[8] = (unsigned char)((bytes[8] & 0x3f) | 0x80);
-    for (size_t i = 0; i < sizeof bytes; i++) {
-        if (i == 4 || i == 6 || i == 8 || i == 10)
-            *out++ = '-';
-        *out++ = digits[bytes[i] >> 4];
-        *out++ = digits[bytes[i] & 0x0f];
-    }
-    *out = '\0';
+    id.bytes[6] = (unsigned char)((id.bytes[6] & 0x0f) | 0x80);
+    id.bytes[8] = (unsigned char)((id.bytes[8] & 0x3f) | 0x80);
+    hf__id_uuid(&id, uuid);
 }
 
 static uint64_t half_of(const unsigned char *bytes)

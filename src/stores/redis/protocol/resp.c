@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/hex.h"
 #include "base/id.h"
 
 #define NUMBER_SIZE 24
@@ -213,12 +214,8 @@ void hf__resp_mark(hf__buffer *buffer, const char *name, size_t name_len)
 
 void hf__resp_digest(hf__buffer *buffer, const unsigned char digest[HF_DIGEST_SIZE])
 {
-    static const char digits[] = "0123456789abcdef";
-    char              hex[2 * HF_DIGEST_SIZE];
+    char hex[2 * HF_DIGEST_SIZE + 1];
 
-    for (size_t i = 0; i < HF_DIGEST_SIZE; i++) {
-        hex[2 * i] = digits[digest[i] >> 4];
-        hex[2 * i + 1] = digits[digest[i] & 0x0f];
-    }
-    hf__resp_bytes(buffer, hex, sizeof hex);
+    hf__hex_write(hex, digest, HF_DIGEST_SIZE);
+    hf__resp_bytes(buffer, hex, sizeof hex - 1);
 }

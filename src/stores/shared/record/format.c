@@ -2,12 +2,12 @@
 /* See format.h. Anybody who may write the record may have written the text, so every number is checked. */
 #include "stores/shared/record/format.h"
 
-#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/base64url.h"
+#include "base/hex.h"
 #include "base/id.h"
 #include "stores/shared/json.h"
 
@@ -51,9 +51,8 @@ static bool unescape(char *text, size_t size, const char *escaped)
             return true;
         if (text[len] != '%')
             continue;
-        if (!isxdigit((unsigned char)escaped[0]) || !isxdigit((unsigned char)escaped[1]))
+        if (!hf__hex_read(text + len, 1, escaped))
             return false;
-        text[len] = (char)strtol((char[]){escaped[0], escaped[1], '\0'}, NULL, 16);
         escaped += 2;
     }
     return false;

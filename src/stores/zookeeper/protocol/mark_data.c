@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/hex.h"
 #include "base/id.h"
 #include "stores/zookeeper/protocol/node_data.h"
 #include "stores/zookeeper/protocol/path.h"
@@ -54,8 +55,7 @@ bool hf__zk_mark_format(const hf__stored_mark *mark, const hf_store_env *env, co
     char header[HEADER_MAX], holder[HF__ZK_NODE_DATA_MAX], id[HF_ID_HEX], digest[2 * HF_DIGEST_SIZE + 1];
 
     hf__id_hex(&mark->claim, id);
-    for (size_t i = 0; i < HF_DIGEST_SIZE; i++)
-        snprintf(digest + 2 * i, 3, "%02x", mark->digest[i]);
+    hf__hex_write(digest, mark->digest, HF_DIGEST_SIZE);
     snprintf(header, sizeof header,
              "mark 1 done=%d tries=%" PRId64 " fence=%" PRId64 " keep=%" PRId64 " claim=%s digest=%s\n",
              mark->info.done, mark->info.tries, mark->info.fence, mark->info.holder.left_ms, id, digest);
@@ -79,9 +79,7 @@ static bool parse_header(const char *text, hf__stored_mark *mark)
     mark->info.tries = strtoll(tries, NULL, 10);
     mark->info.fence = strtoll(fence, NULL, 10);
     mark->info.holder.left_ms = strtoll(keep, NULL, 10);
-    for (size_t i = 0; i < HF_DIGEST_SIZE; i++)
-        mark->digest[i] = (unsigned char)strtoul((char[]){digest[2 * i], digest[2 * i + 1], '\0'}, NULL, 16);
-    return hf__id_parse(&mark->claim, id);
+    return hf__hex_read(mark->digest, HF_DIGEST_SIZE, digest) && hf__id_parse(&mark->claim, id);
 }
 
 bool hf__zk_mark_parse(const char *data, size_t len, hf__stored_mark *mark)

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/hex.h"
 #include "base/time/clock.h"
 #include "stores/shared/note.h"
 
@@ -41,18 +42,13 @@ size_t hf__zk_node_data_write(const hf_store_env *env, const hf_claim *claim, ch
     return used;
 }
 
-static int hex(char c)
-{
-    return c >= '0' && c <= '9' ? c - '0' : c >= 'A' && c <= 'F' ? c - 'A' + 10 : -1;
-}
-
 static void parse_text(char *to, size_t size, const char *from, size_t len)
 {
     size_t used = 0;
 
     for (size_t i = 0; i < len && used + 1 < size; i++) {
-        if (from[i] == '%' && i + 2 < len && hex(from[i + 1]) >= 0 && hex(from[i + 2]) >= 0) {
-            to[used++] = (char)(hex(from[i + 1]) << 4 | hex(from[i + 2]));
+        if (from[i] == '%' && i + 2 < len && hf__hex_read(to + used, 1, from + i + 1)) {
+            used++;
             i += 2;
         } else if (from[i] != '\0') {
             to[used++] = from[i];

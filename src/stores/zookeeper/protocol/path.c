@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/hex.h"
 #include "stores/zookeeper/protocol/queue.h"
 
 /* Decodes the UTF-8 sequence at `s`. Sets *used to its length, or to 0 if it is invalid. */
@@ -77,11 +78,9 @@ static size_t special_at(const char *component, size_t len, bool first)
 
 static char *put_escaped(char *to, unsigned char byte)
 {
-    static const char digits[] = "0123456789ABCDEF";
-
     *to++ = '%';
-    *to++ = digits[byte >> 4];
-    *to++ = digits[byte & 15];
+    *to++ = HF_HEX_UPPER[byte >> 4];
+    *to++ = HF_HEX_UPPER[byte & 15];
     return to;
 }
 
@@ -149,11 +148,6 @@ char *hf__zk_flat_path(const char *dir, const char *name, size_t name_len)
     return path;
 }
 
-static int hex(char c)
-{
-    return c >= '0' && c <= '9' ? c - '0' : c >= 'A' && c <= 'F' ? c - 'A' + 10 : -1;
-}
-
 size_t hf__zk_name(const char *root, const char *path, char *name, size_t size)
 {
     size_t root_len = strlen(root), len = 0;
@@ -161,16 +155,15 @@ size_t hf__zk_name(const char *root, const char *path, char *name, size_t size)
     if (strncmp(path, root, root_len) != 0 || path[root_len] != '/')
         return 0;
     for (const char *c = path + root_len + 1; *c != '\0'; c++) {
-        int byte = (unsigned char)*c;
+        char byte = *c;
         if (*c == '%') {
-            if (hex(c[1]) < 0 || hex(c[2]) < 0)
+            if (strspn(c + 1, HF_HEX_UPPER) < 2 || !hf__hex_read(&byte, 1, c + 1))
                 return 0;
-            byte = hex(c[1]) << 4 | hex(c[2]);
             c += 2;
         }
         if (len == size || byte == 0)
             return 0;
-        name[len++] = (char)byte;
+        name[len++] = byte;
     }
     return len;
 }

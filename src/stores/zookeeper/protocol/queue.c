@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/hex.h"
+#include "base/id.h"
 #include "stores/shared/queue_rule.h"
 
 #define DIGITS 10
@@ -217,33 +219,16 @@ hf__zk_decision hf__zk_decide(const hf__zk_queue *queue, const char *name)
 
 void hf__zk_prefix(int layout, const hf_id *id, char prefix[HF__ZK_PREFIX_SIZE])
 {
-    static const char digits[] = "0123456789abcdef";
-    char             *to = prefix;
-
     if (layout == HF__ZK_CURATOR)
-        to += sprintf(to, "_c_");
-    for (size_t i = 0; i < sizeof id->bytes; i++) {
-        if (layout == HF__ZK_CURATOR && (i == 4 || i == 6 || i == 8 || i == 10))
-            *to++ = '-';
-        *to++ = digits[id->bytes[i] >> 4];
-        *to++ = digits[id->bytes[i] & 15];
-    }
-    if (layout == HF__ZK_CURATOR)
-        *to++ = '-';
-    *to = '\0';
-}
-
-static int hex(char c)
-{
-    return c >= '0' && c <= '9' ? c - '0' : c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
+        strcpy(hf__id_uuid(id, prefix + sprintf(prefix, "_c_")), "-");
+    else
+        hf__id_hex(id, prefix);
 }
 
 bool hf__zk_is_kazoo_permit(const char *name)
 {
-    size_t len = 0;
+    size_t len = strspn(name, HF_HEX_LOWER);
 
-    while (hex(name[len]) >= 0)
-        len++;
     if (len != 2 * sizeof((hf_id *)0)->bytes)
         return false;
     if (name[len] != '-')
@@ -259,8 +244,8 @@ void hf__zk_contender_id(const hf__zk_contender *contender, hf_id *id)
     size_t      i;
 
     memset(id, 0, sizeof *id);
-    for (i = 0; i < 2 * sizeof id->bytes && hex(*c) >= 0; c++) {
-        id->bytes[i / 2] = (unsigned char)(id->bytes[i / 2] << 4 | hex(*c));
+    for (i = 0; i < 2 * sizeof id->bytes && hf__hex_value(*c, HF_HEX_LOWER) >= 0; c++) {
+        id->bytes[i / 2] = (unsigned char)(id->bytes[i / 2] << 4 | hf__hex_value(*c, HF_HEX_LOWER));
         i++;
         if (c[1] == '-' && i < 2 * sizeof id->bytes)
             c++;

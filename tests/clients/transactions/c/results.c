@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/hex.h"
 #include "base/unicode.h"
 #include "lib/apitest.h"
-#include "transaction/values/hex.h"
 #include "transaction/values/result.h"
 #include "transaction/values/text.h"
 

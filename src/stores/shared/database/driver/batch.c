@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/hex.h"
+#include "base/unicode.h"
 #include "stores/shared/database/driver/statements.h"
 
 void hf__batch_init(hf__batch *batch, const hf__dialect *dialect, bool ascii)
@@ -65,48 +67,10 @@ static void put(hf__batch *batch, const char *text, size_t len)
 
 static void put_hex(hf__batch *batch, const unsigned char *bytes, size_t len)
 {
-    static const char digits[] = "0123456789abcdef";
-    char             *to = reserve(batch, 2 * len);
+    char *to = reserve(batch, 2 * len);
 
-    if (to == NULL)
-        return;
-    for (size_t i = 0; i < len; i++) {
-        *to++ = digits[bytes[i] >> 4];
-        *to++ = digits[bytes[i] & 15];
-    }
-    batch->len += 2 * len;
-    batch->text[batch->len] = '\0';
-}
-
-/* The length of the UTF-8 character at `p`, or 0 if it is invalid. */
-static size_t utf8_length(const unsigned char *p, size_t left)
-{
-    uint32_t code;
-    size_t   len;
-
-    if (p[0] < 0x80)
-        return 1;
-    if ((p[0] & 0xe0) == 0xc0)
-        len = 2, code = p[0] & 0x1f;
-    else if ((p[0] & 0xf0) == 0xe0)
-        len = 3, code = p[0] & 0x0f;
-    else if ((p[0] & 0xf8) == 0xf0)
-        len = 4, code = p[0] & 0x07;
-    else
-        return 0;
-    if (len > left)
-        return 0;
-    for (size_t i = 1; i < len; i++) {
-        if ((p[i] & 0xc0) != 0x80)
-            return 0;
-        code = code << 6 | (p[i] & 0x3f);
-    }
-    if (code < (len == 2   ? 0x80u
-                : len == 3 ? 0x800u
-                           : 0x10000u) ||
-        code > 0x10ffff || (code >= 0xd800 && code <= 0xdfff))
-        return 0;
-    return len;
+    if (to != NULL)
+        batch->len += (size_t)(hf__hex_write(to, bytes, len) - to);
 }
 
 /* Whether the text needs no escaping on any server. A plain literal is shorter than hex, and parsed faster. */
@@ -124,7 +88,7 @@ static bool is_plain(const unsigned char *text, size_t len)
 static void put_text(hf__batch *batch, const unsigned char *text, size_t len)
 {
     for (size_t i = 0; i < len;) {
-        size_t n = utf8_length(text + i, len - i);
+        size_t n = hf__utf8_length(text + i, len - i);
         if (n == 0 || (n > 1 && batch->ascii)) {
             put_hex(batch, (const unsigned char *)"?", 1);
             i += n > 0 ? n : 1;
