@@ -27,7 +27,7 @@ def read_requests(path: str) -> list[tuple[str, int]]:
         for row in rows:
             order, cents = row["order"].strip(), row["amount_cents"].strip()
             if None in row or not re.fullmatch(r"[\w-]+ 0*[1-9]\d{0,17}", f"{order} {cents}", re.ASCII):
-                raise ValueError(f"{path}:{rows.line_num}: give each column one value, an id as the order, and whole cents")
+                raise ValueError(f"{path}:{rows.line_num}: give each column one value: an id, and whole cents")
             requests.append((order, int(cents)))
     return requests
 
