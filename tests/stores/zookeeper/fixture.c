@@ -112,7 +112,7 @@ int run_once(hf_client *client, const char *name, const hf_once_options *once)
     hf_error err;
     int      status;
 
-    assert_status_err(HF_OK, hf_once(&lock, client, name, once, NULL, &err), &err);
+    assert_status_err(HF_OK, hf_once(&lock, client, name, once != NULL ? once : FOR_A_DAY(), NULL, &err), &err);
     status = hf_acquire(lock, 20000, NULL, NULL);
     if (status == HF_OK)
         assert_status_err(HF_OK, hf_complete(lock, name, strlen(name), &err), &err);

@@ -29,7 +29,7 @@ static hf_lock *hold_once(hf_client *client, const char *name, const hf_once_opt
 {
     hf_lock *lock;
 
-    assert_status(HF_OK, hf_once(&lock, client, name, once, NULL, NULL));
+    assert_status(HF_OK, hf_once(&lock, client, name, once != NULL ? once : FOR_A_DAY(), NULL, NULL));
     must_acquire(lock, 20000);
     return lock;
 }
@@ -160,7 +160,7 @@ static hf_lock *once_of(hf_client *client, const char *name, const hf_once_optio
 {
     hf_lock *lock;
 
-    assert_status(HF_OK, hf_once(&lock, client, name, once, NULL, NULL));
+    assert_status(HF_OK, hf_once(&lock, client, name, once != NULL ? once : FOR_A_DAY(), NULL, NULL));
     return lock;
 }
 
