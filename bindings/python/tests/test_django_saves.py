@@ -130,6 +130,13 @@ def test_a_save_that_undoes_nothing_passes(items, locked):
 
 
 @each_dialect
+def test_a_save_after_the_commit_is_not_checked(bank, items, local, name):
+    item = items.create()
+    with local.lock(name).transaction(bank.db):
+        bank.db.on_commit(item.save)
+
+
+@each_dialect
 def test_only_an_earlier_object_costs_a_query(bank, items, locked):
     earlier, named = items.create(), items.create()
     with locked(named):

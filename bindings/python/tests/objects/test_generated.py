@@ -8,6 +8,7 @@ import asyncio
 import os
 from collections import defaultdict
 from functools import partial
+from itertools import count, islice
 
 import pytest
 from judging import Judge
@@ -60,3 +61,9 @@ def test_a_lock_is_never_worse(bank, driver, part):
     faults = [f"{verdict}\n{generate(seeds[0])}" for verdict, seeds in verdicts.items() if verdict.startswith("FAULT")]
     assert not faults, "\n".join(faults)
     assert len(verdicts["invalid"]) < 0.75 * len(part)
+
+
+@on("psycopg")
+def test_the_generator_reaches_the_limit(bank, driver):
+    seeds = islice((seed for seed in count() if generate(seed).decides_early), 4)
+    assert "the limit" in asyncio.run(judge_all(bank, driver, seeds))

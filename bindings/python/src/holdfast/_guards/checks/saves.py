@@ -148,7 +148,7 @@ def _check(instances: Collection[Any], using: str, names: Collection[str] | None
 
     guards = _guards.get(id(connections[using]))
     due = [(each, old) for each in instances if guards and (old := _fields_at_risk(each, using, names, guards[-1]))]
-    if not due:
+    if not due or connections[using].get_autocommit():  # a callback of on_commit() is past the lock
         return
     no_key = connections[using].features.has_select_for_no_key_update
     rows = type(due[0][0])._base_manager.using(using).select_for_update(no_key=no_key).order_by()

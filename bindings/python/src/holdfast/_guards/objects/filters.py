@@ -29,7 +29,8 @@ class Filter:
 
     def __init__(self, options: dict[Path, Any], criteria: Any = (), context: Any = None, is_own: bool = False) -> None:
         self.options, self.criteria, self._is_own = options, criteria, is_own
-        self.statement, self.parameters = getattr(context, "query", None), getattr(context, "params", ())
+        self.statement: Any = context and context.query
+        self.parameters = context.params if context else ()
         self.is_refresh = bool(context and context.refresh_state)
 
     @cached_property
