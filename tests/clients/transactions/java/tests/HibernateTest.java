@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MIT
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
@@ -36,6 +35,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.jdbc.datasource.DataSourceUtils;
 import org.springframework.jdbc.support.JdbcTransactionManager;
+import org.springframework.orm.ObjectOptimisticLockingFailureException;
 import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.support.TransactionTemplate;
 
@@ -121,11 +121,11 @@ class HibernateTest extends Bank {
 
     @ParameterizedTest
     @ValueSource(strings = {"run", "join", "guard"})
-    void aDeletedRowIsGone(String form) throws Exception {
+    void aDeletedRowIsAConflict(String form) throws Exception {
         inRequest(() -> {
             account();
             outside("DELETE FROM account WHERE id = '" + id + "'");
-            assertNull(guarded(form, this::account));
+            assertThrows(ObjectOptimisticLockingFailureException.class, () -> guarded(form, this::account));
         });
     }
 
@@ -137,7 +137,7 @@ class HibernateTest extends Bank {
         inRequest(() -> {
             Basket basket = ENTITIES.find(Basket.class, id);
             assertEquals(2, basket.items.size());
-            outside("DELETE FROM item WHERE id = '%s-a'".formatted(id));
+            outside("UPDATE item SET basket = NULL WHERE id = '%s-a'".formatted(id));
             outside("INSERT INTO item VALUES ('%1$s-c', '%1$s'), ('%1$s-d', '%1$s')".formatted(id));
             assertEquals(3, guarded(form, () -> basket.items.size()));
         });
@@ -174,33 +174,14 @@ class HibernateTest extends Bank {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"run", "join"})
-    void earlierChangesAreRefused(String form) throws Exception {
-        inRequest(() -> {
-            account().balance = 7;
-            assertCode("HF_ETRANSACTION", () -> guarded(form, () -> account().balance++));
-        });
-        assertEquals(0, balance(id));
-    }
-
-    @Test
-    void joinRefusesAnEarlierChangeThatWasFlushed() {
-        assertCode("HF_ETRANSACTION", () -> JPA.inTransaction(() -> {
-            account().balance++;
-            ENTITIES.flush();
-            GUARDS.join(STORE, id);
-            return null;
-        }));
-    }
-
-    @Test
-    void aGuardKeepsEarlierChangesUnlessTheyAreStale() throws Exception {
+    @ValueSource(strings = {"run", "join", "guard"})
+    void earlierChangesSurviveUnlessTheyAreStale(String form) throws Exception {
         inRequest(() -> {
             account().balance++;
-            guarded("guard", () -> account().balance++);
+            guarded(form, () -> account().balance++);
             account().balance++;
             outside(deposit);
-            assertCode("HF_RETRY", () -> guarded("guard", () -> null));
+            assertCode("HF_RETRY", () -> guarded(form, () -> null));
         });
         assertEquals(3, balance(id));
     }

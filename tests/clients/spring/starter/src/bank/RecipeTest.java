@@ -17,7 +17,6 @@ import bank.ManualTest.RoomTaken;
 import bank.ManualTest.Shop;
 import holdfast.Grant;
 import holdfast.Store;
-import jakarta.persistence.EntityManagerFactory;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -132,11 +131,9 @@ class RecipeTest {
     }
 
     @Test
-    void noCreditIsLostAndJpaHasTheSetting() throws Exception {
+    void noCreditIsLost() throws Exception {
         eightAtOnce(Shop.class, each -> each.credit("7", 1));
         assertEquals(108, balance());
-        var properties = INSTANCES.get(0).getBean(EntityManagerFactory.class).getProperties();
-        assertEquals("true", properties.get("holdfast.check-versions"));
     }
 
     @Test

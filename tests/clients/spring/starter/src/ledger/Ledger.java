@@ -27,6 +27,7 @@ final class Ledger implements AutoCloseable {
     final EntityManager entities;
     final TransactionTemplate transaction;
     final Locks locks;
+    final Locks namingLocks;
     /** It takes part in the application's transactions. */
     final JdbcTemplate jdbc;
     /** It has a connection of its own, on which each statement commits at once. */
@@ -44,7 +45,7 @@ final class Ledger implements AutoCloseable {
 
     Ledger(List<Class<?>> beans, String... properties) {
         String url = newDatabase();
-        context = new SpringApplicationBuilder(Application.class, Locks.class)
+        context = new SpringApplicationBuilder(Application.class, Locks.class, NamingLocks.class)
                 .sources(beans.toArray(Class<?>[]::new))
                 .web(WebApplicationType.NONE)
                 .properties(
@@ -58,7 +59,8 @@ final class Ledger implements AutoCloseable {
         factory = context.getBean(EntityManagerFactory.class);
         entities = SharedEntityManagerCreator.createSharedEntityManager(factory);
         transaction = context.getBean(TransactionTemplate.class);
-        locks = context.getBean(Locks.class);
+        locks = context.getBean("locks", Locks.class);
+        namingLocks = context.getBean(NamingLocks.class);
         jdbc = context.getBean(JdbcTemplate.class);
         ofRival = new SingleConnectionDataSource(url, true);
         rival = new JdbcTemplate(ofRival);

@@ -10,11 +10,10 @@ import holdfast.spring.TransactionLock;
 import holdfast.spring.TransactionLocker;
 import java.util.List;
 import java.util.UUID;
-import ledger.Model.Account;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.transaction.annotation.Transactional;
 
-/** The guides' forms of a lock for an account. Each joins the open transaction, or else begins one. */
+/** The guides' forms of a lock, with no option. Each joins the open transaction, or else begins one. */
 class Locks {
     enum Form {
         TRANSACTION_LOCK,
@@ -37,7 +36,11 @@ class Locks {
     @Autowired private TransactionLocker locker;
     @Autowired private Store store;
 
-    @TransactionLock(key = "#name", refresh = Account.class)
+    Option[] options() {
+        return new Option[0];
+    }
+
+    @TransactionLock(key = "#name")
     @Transactional
     public void transactionLock(String name, Runnable work) {
         work.run();
@@ -47,10 +50,10 @@ class Locks {
         locker.lockIn(List.of(name), () -> {
             work.run();
             return null;
-        }, Option.refresh(Account.class));
+        }, options());
     }
 
-    @Locked(key = "#name", refresh = Account.class)
+    @Locked(key = "#name")
     @Transactional
     public void locked(String name, Runnable work) {
         work.run();
@@ -58,7 +61,7 @@ class Locks {
 
     @Transactional
     public void asLock(String name, Runnable work) {
-        ThreadLock lock = store.asLock(name, Option.refresh(Account.class));
+        ThreadLock lock = store.asLock(name, options());
         lock.lock();
         try {
             work.run();
@@ -67,7 +70,7 @@ class Locks {
         }
     }
 
-    @TransactionLock(key = "#name", refresh = Account.class)
+    @TransactionLock(key = "#name")
     @Once(key = "#key")
     @Transactional
     public void once(String name, String key, Runnable work) {

@@ -128,10 +128,8 @@ record Program(long seed, boolean isInView, Kind account, Locks.Form form, List<
             return new Program(seed, isInView, account, pick(List.of(Locks.Form.values())), steps, rival);
         }
 
-        /** The lock reads the account's collections again in full, as its refresh promises. */
         private void load(Kind kind) {
-            Action action = pick(LOADS);
-            steps.add(new Step(kind == account && action == Action.FETCH_FILTERED ? Action.FETCH : action, kind));
+            steps.add(new Step(pick(LOADS), kind));
         }
 
         private void underLock(Action lock) {

@@ -8,25 +8,28 @@ import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
-/** Runs generated programs with FOR UPDATE and with the guides' form. -Dprograms and -Dseed choose them. */
+/** Runs generated programs with FOR UPDATE and with Holdfast. -Dprograms and -Dseed choose them. */
 class ProgramsTest {
     private final Map<Verdict, Integer> counts = new EnumMap<>(Verdict.class);
     private final List<String> faults = new ArrayList<>();
 
-    @Test
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
     @Timeout(3600)
-    void noProgramIsWorseThanWithForUpdate() {
+    void noProgramIsWorseThanWithForUpdate(boolean namesAccounts) {
         long first = Long.getLong("seed", 0);
-        try (Ledger ledger = new Ledger(List.of(), "holdfast.check-versions=true")) {
+        try (Ledger ledger = new Ledger(List.of())) {
+            Locks locks = namesAccounts ? ledger.namingLocks : ledger.locks;
             long otherId = ledger.newItems();
             for (long seed = first; seed < first + Long.getLong("programs", 300); seed++) {
-                judge(new Verdict.Trial(ledger, Program.of(seed), otherId));
+                judge(new Verdict.Trial(ledger, locks, Program.of(seed), otherId));
             }
         }
-        System.out.println("programs: " + counts);
+        System.out.println("programs: " + (namesAccounts ? "with refresh " : "with no option ") + counts);
         assertEquals("", String.join("\n", faults));
         assertTrue(counts.size() > 1 || Long.getLong("programs", 300) < 20, "the rival has changed no outcome");
     }

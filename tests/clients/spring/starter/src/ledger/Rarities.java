@@ -35,6 +35,7 @@ import org.hibernate.annotations.FilterDef;
 import org.hibernate.annotations.Formula;
 import org.hibernate.annotations.OptimisticLockType;
 import org.hibernate.annotations.OptimisticLocking;
+import org.hibernate.annotations.ParamDef;
 import org.hibernate.annotations.SQLRestriction;
 import org.hibernate.boot.spi.SessionFactoryOptions;
 import org.hibernate.cache.cfg.spi.DomainDataRegionBuildingContext;
@@ -50,12 +51,13 @@ public final class Rarities {
     private Rarities() {}
 
     @Entity(name = "Loan")
-    @FilterDef(name = "small")
+    @FilterDef(name = "below", parameters = @ParamDef(name = "most", type = Integer.class))
     public static class Loan {
         @Id long id;
         @Column(updatable = false) int paid;
         @OneToOne(mappedBy = "loan") Payout payout;
-        @OneToMany @JoinColumn(name = "loan") @Filter(name = "small", condition = "amount < 10") List<Model.Part> parts;
+        @OneToMany @JoinColumn(name = "loan") @Filter(name = "below", condition = "amount < :most")
+        List<Model.Part> parts;
     }
 
     /** Nothing tells whether its cover has changed. */

@@ -5,7 +5,6 @@ import holdfast.spring.Locked;
 import holdfast.spring.Once;
 import holdfast.spring.TransactionLock;
 import ledger.Model.Deposit;
-import ledger.Model.Purchase;
 import org.springframework.transaction.annotation.Propagation;
 import org.springframework.transaction.annotation.Transactional;
 
@@ -31,12 +30,6 @@ class Refunds {
     @Locked(key = "#name", refresh = Deposit.class)
     @Transactional(propagation = Propagation.REQUIRES_NEW)
     public void inNewTransaction(String name, Runnable work) {
-        work.run();
-    }
-
-    @Locked(key = "#name", refresh = Purchase.class)
-    @Transactional
-    public void forPurchases(String name, Runnable work) {
         work.run();
     }
 }

@@ -29,12 +29,15 @@ final class Run {
     final List<Integer> answers = new ArrayList<>();
     /** Null unless the program has failed. */
     RuntimeException failure;
-    /** Whether the program has used the rival's item before a lock that came after the rival's commit. */
-    boolean hasReadAgain;
+    /** Whether the program has used the rival's item, and has then locked while that item was stale. */
+    boolean hasDecidedBeforeLock;
+    /** Whether the session had the rival's item from before the rival's commit at such a lock. */
+    boolean wasStaleAtLock;
 
     private final Ledger ledger;
     private final Program program;
-    private final boolean isControl;
+    /** Null for FOR UPDATE. */
+    private final Locks locks;
     private final int rivalStep;
     private final long id;
     private final long otherId;
@@ -47,12 +50,13 @@ final class Run {
     private int next;
     private boolean isLocked;
     private boolean hasRivalCommitted;
+    private boolean isStale;
     private boolean hasGivenUp;
 
-    Run(Ledger ledger, Program program, boolean isControl, int rivalStep, long otherId) {
+    Run(Ledger ledger, Program program, Locks locks, int rivalStep, long otherId) {
         this.ledger = ledger;
         this.program = program;
-        this.isControl = isControl;
+        this.locks = locks;
         this.rivalStep = rivalStep;
         this.otherId = otherId;
         id = ledger.newItems();
@@ -176,18 +180,20 @@ final class Run {
     }
 
     private void lock(long account, Runnable work) {
-        hasReadAgain |= hasRivalCommitted && used.contains(program.rival().kind());
+        hasDecidedBeforeLock |= isStale && used.contains(program.rival().kind());
+        wasStaleAtLock |= isStale;
         Runnable locked = () -> {
             isLocked = true;
+            isStale = false;
             work.run();
         };
-        if (isControl) {
+        if (locks == null) {
             ledger.inTransaction(() -> {
                 ledger.entities.find(program.account().type, account, LockModeType.PESSIMISTIC_WRITE);
                 locked.run();
             });
         } else {
-            program.form().run(ledger.locks, "account:" + account, locked);
+            program.form().run(locks, "account:" + account, locked);
         }
     }
 
@@ -211,6 +217,7 @@ final class Run {
         }
         statements.forEach(sql -> ledger.rival.execute(sql.replace("@", kind.table()).replace("#", "" + id)));
         hasRivalCommitted = true;
+        isStale = items.containsKey(kind) || (kind == Kind.PURCHASE && items.containsKey(Kind.CART));
     }
 
     /** The rival runs on the program's thread, so it must not wait for a row. */

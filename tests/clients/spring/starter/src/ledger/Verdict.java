@@ -8,7 +8,9 @@ import java.util.List;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import ledger.Program.Action;
+import ledger.Program.Change;
 import ledger.Program.Kind;
+import ledger.Program.Rival;
 import org.springframework.dao.OptimisticLockingFailureException;
 
 /**
@@ -19,10 +21,13 @@ enum Verdict {
     SAME(false),
     /** The result is right, and differs from the control's, which may be wrong or a failure. */
     RIGHT(false),
-    REFUSED_AS_STALE(false),
+    BOTH_FAIL(false),
+    /** The lock has found a new version, a deleted row, or a rival's change to what the program has changed too. */
+    CONFLICT(false),
     BOTH_WRONG(false),
-    /** The program has used the locked account before its lock, and has then asked for the new values. */
-    READ_AGAIN(false),
+    /** The rule's one limit: the program has used a row before its lock, and no version protects that row. */
+    DECIDED_BEFORE_LOCK(false),
+    REFUSED_WITHOUT_CONFLICT(true),
     FAILS_WITHOUT_RIVAL(true),
     DIFFERS_WITHOUT_RIVAL(true),
     FAILS_OTHERWISE(true),
@@ -36,9 +41,9 @@ enum Verdict {
         this.isFault = isFault;
     }
 
-    record Trial(Ledger ledger, Program program, long otherId) {
+    record Trial(Ledger ledger, Locks locks, Program program, long otherId) {
         Run run(boolean isControl, int rivalStep) {
-            return new Run(ledger, program, isControl, rivalStep, otherId);
+            return new Run(ledger, program, isControl ? null : locks, rivalStep, otherId);
         }
 
         Verdict withoutRival(Run control, Run product) {
@@ -53,7 +58,7 @@ enum Verdict {
                 if (isProtected && product.hasLostUpdate(kind)) return LOSES_UPDATE;
             }
             if (Stream.of(control, product).allMatch(each -> each.failure instanceof NoResultException)) return SAME;
-            if (product.failure != null) return isRefusal(product.failure) ? REFUSED_AS_STALE : FAILS_OTHERWISE;
+            if (product.failure != null) return ofFailure(control, product);
             if (product.hasSameResult(control)) return SAME;
             List<Run> serial = betweenTransactions()
                     .mapToObj(step -> run(true, step))
@@ -61,8 +66,24 @@ enum Verdict {
                     .toList();
             if (serial.stream().anyMatch(product::hasSameResult)) return RIGHT;
             if (control.failure == null && serial.stream().noneMatch(control::hasSameResult)) return BOTH_WRONG;
-            if (product.hasReadAgain && program.rival().kind() == program.account()) return READ_AGAIN;
+            if (product.hasDecidedBeforeLock && !hasCheckedVersion()) return DECIDED_BEFORE_LOCK;
             return serial.stream().anyMatch(each -> each.rows.equals(product.rows)) ? FALSE_ANSWER : WRONG_ROW;
+        }
+
+        private Verdict ofFailure(Run control, Run product) {
+            if (!isRefusal(product.failure)) return FAILS_OTHERWISE;
+            if (control.failure != null) return BOTH_FAIL;
+            Rival rival = program.rival();
+            boolean collides = Stream.of(Action.CHANGE, Action.ADD_PART)
+                    .anyMatch(action -> program.steps().contains(new Program.Step(action, rival.kind())));
+            boolean isConflict = hasCheckedVersion() || rival.change() == Change.DELETED_PART || collides;
+            return product.wasStaleAtLock && isConflict ? CONFLICT : REFUSED_WITHOUT_CONFLICT;
+        }
+
+        /** Tells whether the rival's row has a version that the lock does not name. */
+        private boolean hasCheckedVersion() {
+            Kind kind = program.rival().kind();
+            return kind.isVersioned() && !(locks == ledger.namingLocks && kind == program.account());
         }
 
         private IntStream betweenTransactions() {

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: MIT
 package holdfast;
 
+import holdfast.HibernateEntity.Plural;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Optional;
-import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.hibernate.FlushMode;
+import org.hibernate.collection.spi.PersistentCollection;
+import org.hibernate.engine.spi.SelfDirtinessTracker;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.type.ComponentType;
 import org.hibernate.type.Type;
@@ -16,22 +17,16 @@ import org.hibernate.type.Type;
  * The unsaved changes of a session. Hibernate takes each converted value without equals() for a change. This class does
  * not, and never saves such a value, which may be older than the row's.
  */
-record HibernateChanges(SessionImplementor session) {
-    boolean exist() {
-        return withoutFalseChanges(session::isDirty);
+final class HibernateChanges {
+    private final SessionImplementor session;
+    private final List<Runnable> setAside = new ArrayList<>();
+
+    HibernateChanges(SessionImplementor session) {
+        this.session = session;
     }
 
-    /** Names an entity that is new, changed, removed or written. */
-    Optional<String> example() {
-        return withoutFalseChanges(() -> Arrays.stream(
-                        session.getPersistenceContextInternal().reentrantSafeEntityEntries())
-                .map(each -> new HibernateEntity(session, each.getKey(), each.getValue()))
-                .filter(each -> !each.isManaged()
-                        || each.isWritten()
-                        || each.dirtyAttributes().length > 0
-                        || each.collections().stream().anyMatch(HibernateEntity.Plural::isChanged))
-                .findFirst()
-                .map(HibernateEntity::toString));
+    boolean exist() {
+        return withoutFalseChanges(session::isDirty);
     }
 
     boolean flushAtCommit() {
@@ -39,26 +34,70 @@ record HibernateChanges(SessionImplementor session) {
     }
 
     /**
-     * Saves the changes, which a reload would discard. Returns false if the session has changes that it may not flush.
-     *
-     * @param check gets each changed entity, and throws if its row has changed too, since it was read
+     * Saves the changes, which a reload would discard. Those that cannot be saved yet wait for {@link #putBack}.
+     * Returns false if the session still has changes, which it may not flush.
      */
-    boolean save(Consumer<HibernateEntity> check) {
-        return withoutFalseChanges(() -> !session.isDirty() || checkAndFlush(check));
+    boolean save(HibernateVersions versions) {
+        return withoutFalseChanges(() -> !session.isDirty() || checkAndFlush(versions));
     }
 
-    private boolean checkAndFlush(Consumer<HibernateEntity> check) {
+    void putBack() {
+        setAside.forEach(Runnable::run);
+    }
+
+    /** An update writes all columns, so an entity whose row has changed must be read again first. */
+    private boolean checkAndFlush(HibernateVersions versions) {
+        HibernateEntity stale = null;
         for (HibernateEntity each : HibernateEntity.allOf(session)) {
-            if (!each.isWritten() && each.dirtyAttributes().length > 0) check.accept(each);
+            if (each.isWritten()) continue;
+            if (each.collections().stream().anyMatch(plural -> overwritesRival(each, plural)))
+                throw versions.refuseChange(each);
+            int[] own = each.dirtyAttributes();
+            if (own.length == 0) continue;
+            boolean canWait = Arrays.stream(own).allMatch(i -> canWait(each, i));
+            if (each.hasRival()) {
+                if (!canWait || each.hasRivalIn(own)) throw versions.refuseChange(each);
+                stale = each;
+            }
+            if (canWait && (stale == each || !flushAtCommit()))
+                Arrays.stream(own).forEach(i -> setAside(each, i));
         }
-        if (!flushAtCommit()) return false;
-        session.flush();
-        return true;
+        if (flushAtCommit()) session.flush();
+        if (flushAtCommit() || !session.isDirty()) return true;
+        if (stale != null) throw versions.refuseChange(stale);
+        return false;
     }
 
-    static RuntimeException lostUpdate(HibernateEntity entity) {
-        String text = entity + " was changed before the guard, from values that are stale by now";
-        return HoldfastException.of("HF_RETRY", text + SqlErrors.REPEAT + " with the guard first");
+    /** Hibernate saves a list by its places, or else as a whole, unless it is a bag of a one-to-many association. */
+    private boolean overwritesRival(HibernateEntity entity, Plural plural) {
+        if (!plural.isChanged()
+                || !(((PersistentCollection<?>) plural.value()).getStoredSnapshot() instanceof List<?> saved))
+            return false;
+        var role = session.getFactory()
+                .getMappingMetamodel()
+                .getCollectionDescriptor(plural.type().getRole());
+        if (role.isInverse() || (role.isOneToMany() && !role.hasIndex())) return false;
+        try (HibernateCopies copies = new HibernateCopies(session)) {
+            copies.read(List.of(entity));
+            HibernateEntity copy = copies.of(entity);
+            Plural known = new Plural(plural.attribute(), plural.type(), saved);
+            return copy != null && !new HibernateValues(session).haveSameElements(entity, known, copy.valueOf(plural));
+        }
+    }
+
+    /** An enhanced entity keeps its own list of changes, and a cascade would revive an entity that was removed. */
+    private boolean canWait(HibernateEntity entity, int attribute) {
+        if (entity.object instanceof SelfDirtinessTracker) return false;
+        Type type = entity.persister.getPropertyTypes()[attribute];
+        Object saved = entity.savedValues()[attribute];
+        if (saved == HibernateValues.UNFETCHED) return false;
+        return type.isEntityType() ? saved == null || session.contains(saved) : !hasAssociation(type);
+    }
+
+    private void setAside(HibernateEntity entity, int attribute) {
+        Object value = entity.persister.getValue(entity.object, attribute);
+        entity.persister.setValue(entity.object, attribute, entity.savedValues()[attribute]);
+        setAside.add(() -> entity.persister.setValue(entity.object, attribute, value));
     }
 
     /** Meanwhile, Hibernate compares each such value with itself. Later it needs its copy to see a change in place. */
@@ -87,7 +126,7 @@ record HibernateChanges(SessionImplementor session) {
         }
     }
 
-    private static boolean hasAssociation(Type type) {
+    static boolean hasAssociation(Type type) {
         if (!(type instanceof ComponentType embedded)) return type.isAssociationType();
         return Arrays.stream(embedded.getSubtypes()).anyMatch(HibernateChanges::hasAssociation);
     }

@@ -7,9 +7,12 @@ import jakarta.persistence.EntityManager;
 import jakarta.persistence.criteria.CriteriaQuery;
 import jakarta.persistence.criteria.Root;
 import java.util.Arrays;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Consumer;
 import org.hibernate.CacheMode;
+import org.hibernate.Filter;
 import org.hibernate.FlushMode;
 import org.hibernate.Session;
 import org.hibernate.engine.spi.EntityEntry;
@@ -33,21 +36,47 @@ final class HibernateCopies implements AutoCloseable {
         reader = session.sessionWithOptions().connection().openSession();
         reader.setCacheMode(CacheMode.IGNORE);
         reader.setHibernateFlushMode(FlushMode.MANUAL);
-        if (HAS_BATCH_SIZE) reader.setFetchBatchSize(64);
+        if (HAS_BATCH_SIZE) reader.setFetchBatchSize(IDS_IN_QUERY);
+    }
+
+    /** Enables these filters and no others. */
+    void use(Map<String, Map<String, Object>> filters) {
+        var enabled = HibernateInternals.filtersOf((SessionImplementor) reader);
+        for (String name : enabled.keySet()) {
+            if (!filters.containsKey(name)) reader.disableFilter(name);
+        }
+        filters.forEach((name, arguments) -> {
+            if (arguments.equals(enabled.get(name))) return;
+            Filter filter = reader.enableFilter(name);
+            arguments.forEach((parameter, value) -> {
+                if (value instanceof Collection<?> many) filter.setParameterList(parameter, many);
+                else filter.setParameter(parameter, value);
+            });
+        });
     }
 
     void read(List<HibernateEntity> entities) {
         List<HibernateEntity> readable =
                 entities.stream().filter(HibernateCopies::canRead).toList();
         readable.stream().collect(groupingBy(each -> each.persister)).forEach((persister, group) -> {
-            if (persister.getIdentifierPropertyName() == null) return;
-            List<Object> ids = group.stream().map(each -> each.id).toList();
-            for (int from = 0; from < ids.size(); from += IDS_IN_QUERY) {
-                List<Object> part = ids.subList(from, Math.min(from + IDS_IN_QUERY, ids.size()));
-                query(persister.getMappedClass(), persister.getIdentifierPropertyName(), part);
-            }
+            String idName = persister.getIdentifierPropertyName();
+            List<Object> ids = group.stream()
+                    .map(each -> idName == null ? each.object : each.id)
+                    .toList();
+            inParts(ids, part -> query(persister.getMappedClass(), idName, part));
         });
         readable.stream().filter(each -> of(each) == null).forEach(this::find);
+    }
+
+    /** Reads the owners of collections with the program's own query. */
+    void read(List<HibernateEntity> owners, HibernateQuery query) {
+        inParts(owners.stream().map(each -> each.object).toList(), part -> query.run(reader, part));
+    }
+
+    private static void inParts(List<Object> all, Consumer<List<Object>> read) {
+        for (int from = 0; from < all.size(); from += IDS_IN_QUERY) {
+            read.accept(all.subList(from, Math.min(from + IDS_IN_QUERY, all.size())));
+        }
     }
 
     /** The entity must have a class of its own, and its id must refer to no other entity. */
@@ -59,17 +88,17 @@ final class HibernateCopies implements AutoCloseable {
                 || (!id.isEmbedded() && Arrays.stream(id.getSubtypes()).noneMatch(Type::isAssociationType));
     }
 
-    /** The empty graph keeps Hibernate from loading the eager associations. */
+    /** The empty graph keeps Hibernate from loading the eager associations. An id class has no name. */
     private <T> void query(Class<T> type, String idName, List<Object> ids) {
         EntityManager entities = reader;
         CriteriaQuery<T> query = entities.getCriteriaBuilder().createQuery(type);
         Root<T> root = query.from(type);
-        entities.createQuery(query.where(root.get(idName).in(ids)))
+        reader.createSelectionQuery(query.where((idName == null ? root : root.get(idName)).in(ids)))
                 .setHint(FETCH_GRAPH, entities.createEntityGraph(type))
                 .getResultList();
     }
 
-    /** It finds what the query does not: an entity with an id class, or one that a filter hides only from queries. */
+    /** It finds an entity that a filter hides only from queries. */
     private void find(HibernateEntity entity) {
         EntityManager entities = reader;
         Class<?> type = entity.persister.getMappedClass();
@@ -80,7 +109,7 @@ final class HibernateCopies implements AutoCloseable {
     HibernateEntity of(HibernateEntity entity) {
         SessionImplementor session = (SessionImplementor) reader;
         PersistenceContext context = session.getPersistenceContextInternal();
-        Object copy = context.getEntity(entity.entry().getEntityKey());
+        Object copy = context.getEntity(entity.key);
         EntityEntry entry = copy == null ? null : context.getEntry(copy);
         if (entry == null || entry.getPersister() != entity.persister) return null;
         return new HibernateEntity(session, copy, entry);

@@ -4,12 +4,12 @@ package holdfast;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.function.BiPredicate;
+import java.util.function.IntPredicate;
 import org.hibernate.Hibernate;
 import org.hibernate.LockMode;
 import org.hibernate.collection.spi.PersistentCollection;
-import org.hibernate.engine.spi.CascadingActions;
 import org.hibernate.engine.spi.EntityEntry;
+import org.hibernate.engine.spi.EntityKey;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.engine.spi.Status;
 import org.hibernate.event.spi.EventSource;
@@ -24,6 +24,7 @@ final class HibernateEntity {
     final Object object;
     final EntityPersister persister;
     final Object id;
+    final EntityKey key;
 
     private final SessionImplementor session;
 
@@ -43,6 +44,7 @@ final class HibernateEntity {
         this.object = object;
         persister = entry.getPersister();
         id = entry.getId();
+        key = entry.getEntityKey();
     }
 
     /** Returns the session's entities that have a row. */
@@ -85,15 +87,19 @@ final class HibernateEntity {
         return entry().getLoadedState() == null;
     }
 
+    Object[] values() {
+        return persister.getValues(object);
+    }
+
     /** Returns the values as they were read or last saved. Hibernate keeps no copy of a read-only entity's. */
     Object[] savedValues() {
-        return isReadOnly() ? persister.getValues(object) : entry().getLoadedState();
+        return isReadOnly() ? values() : entry().getLoadedState();
     }
 
     /** Returns the indexes of the attributes that Hibernate would save. */
     int[] dirtyAttributes() {
         if (isReadOnly()) return new int[0];
-        int[] dirty = persister.findDirty(persister.getValues(object), savedValues(), object, session);
+        int[] dirty = persister.findDirty(values(), savedValues(), object, session);
         return dirty == null ? new int[0] : dirty;
     }
 
@@ -102,18 +108,17 @@ final class HibernateEntity {
         return persister.getDatabaseSnapshot(id, session);
     }
 
-    boolean isRowAsSaved() {
-        HibernateValues values = new HibernateValues(session);
-        return !rowDiffers((i, present) -> !values.isSame(persister.getPropertyTypes()[i], savedValues()[i], present));
-    }
-
     /** Tells whether the row is deleted, or differs by more than the session's own writes can explain. */
     boolean hasRival() {
-        return rowDiffers(new HibernateRivals(new HibernateValues(session), this)::haveChanged);
+        return rowDiffers(i -> true);
+    }
+
+    boolean hasRivalIn(int[] attributes) {
+        return rowDiffers(i -> Arrays.stream(attributes).anyMatch(each -> each == i));
     }
 
     /** Hibernate's own test has false alarms, as for converted values. So a copy of the entity must confirm each. */
-    private boolean rowDiffers(BiPredicate<Integer, Object> attributeDiffers) {
+    private boolean rowDiffers(IntPredicate counts) {
         Object[] row = readRow();
         if (row == null) return true;
         int[] modified = persister.findModified(row, savedValues(), object, session);
@@ -122,7 +127,8 @@ final class HibernateEntity {
             copies.read(List.of(this));
             HibernateEntity copy = copies.of(this);
             Object[] present = copy == null ? row : copy.savedValues();
-            return Arrays.stream(modified).anyMatch(i -> attributeDiffers.test(i, present[i]));
+            HibernateRivals rivals = new HibernateRivals(new HibernateValues(session), this);
+            return Arrays.stream(modified).filter(counts).anyMatch(i -> rivals.haveChanged(i, present[i]));
         }
     }
 
@@ -158,34 +164,18 @@ final class HibernateEntity {
         for (int i = 0; i < types.length; i++) addCollections(attribute, types[i], parts[i], collections);
     }
 
-    /** Loads the collection that has taken the place of this one. */
-    void loadAgain(Plural earlier) {
-        if (!isManaged()) return;
-        for (Plural each : collections()) {
-            if (each.type() == earlier.type()) Hibernate.initialize(each.value());
-        }
+    /** Returns this entity's collection in the place of that one, which is an earlier one or another entity's. */
+    Object valueOf(Plural other) {
+        return collections().stream()
+                .filter(each -> each.type() == other.type())
+                .findFirst()
+                .orElseThrow()
+                .value();
     }
 
     /** Reads the entity again, unless the context has it. Cascades also leave out the entities of the context. */
     void reload(RefreshContext handled) {
         ((EventSource) session).refresh(persister.getEntityName(), object, handled);
-    }
-
-    /** Detaches an entity whose row is deleted. The entities that it refers to stay, in spite of any cascade. */
-    void detach() {
-        Type[] types = persister.getPropertyTypes();
-        Object[] values = persister.getValues(object);
-        List<Integer> references = new ArrayList<>();
-        for (int i = 0; i < types.length; i++) {
-            boolean cascades = persister.getPropertyCascadeStyles()[i].doCascade(CascadingActions.EVICT);
-            if (cascades && types[i].isEntityType() && values[i] != HibernateValues.UNFETCHED) references.add(i);
-        }
-        references.forEach(i -> persister.setValue(object, i, null));
-        try {
-            session.detach(object);
-        } finally {
-            references.forEach(i -> persister.setValue(object, i, values[i]));
-        }
     }
 
     @Override

@@ -2,170 +2,123 @@
 package holdfast;
 
 import holdfast.HibernateEntity.Plural;
+import holdfast.HibernateFilters.Kind;
 import jakarta.persistence.OptimisticLockException;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
 import org.hibernate.collection.spi.PersistentCollection;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.type.Type;
 
 /**
- * What a lock does to a session if it keeps the check of versions. It compares the entities with their rows, and reads
- * only the stale ones again. An entity that the lock is not for must have kept its version, and keeps its collections,
- * since nothing tells a stale collection from one that a fetch join has filtered.
+ * What a lock does to a session. It compares the entities with their rows, and reads the stale ones again. A deleted
+ * row is a conflict, and so is a new version, unless the lock names the class.
  */
 final class HibernateRefresh {
-    /** The property of a persistence unit that chooses this class for all locks. */
-    static final String SETTING = "holdfast.check-versions";
-
     private final SessionImplementor session;
-    private final Refresh refresh;
-    private final boolean refusesOutdated;
+    private final boolean refusesConflicts;
     private final HibernateVersions versions;
     private final HibernateValues values;
-    private final List<HibernateStaleEntity> stale = new ArrayList<>();
-    private final List<HibernateEntity> deleted = new ArrayList<>();
-    /** Those that are stale or deleted, and must not be read again. */
-    private final List<HibernateEntity> outdated = new ArrayList<>();
-    /** Those that are stale, and keep their old values. */
-    private final List<HibernateEntity> kept = new ArrayList<>();
+    private final HibernateChanges changes;
+    private final HibernateFilters filters;
+    private final Map<HibernateEntity, HibernateStaleEntity> stale = new LinkedHashMap<>();
+    /** The objects whose rows a rival has changed. */
+    private final Set<Object> changed = HibernateValues.identitySet();
 
-    /** @param refusesOutdated false to leave an entity that would fail the call as it is */
-    HibernateRefresh(SessionImplementor session, Refresh refresh, boolean refusesOutdated) {
+    /** @param refusesConflicts false to leave an entity that would fail the call as it is */
+    HibernateRefresh(SessionImplementor session, Refresh refresh, boolean refusesConflicts) {
         this.session = session;
-        this.refresh = refresh;
-        this.refusesOutdated = refusesOutdated;
+        this.refusesConflicts = refusesConflicts;
         versions = new HibernateVersions(session, refresh);
         values = new HibernateValues(session);
+        changes = new HibernateChanges(session);
+        filters = new HibernateFilters(session);
     }
 
-    static boolean isChosen(SessionImplementor session, Refresh refresh) {
-        String setting = String.valueOf(session.getFactory().getProperties().getOrDefault(SETTING, false));
-        if (setting.strip().equalsIgnoreCase("true")) return true;
-        if (setting.strip().equalsIgnoreCase("false")) return refresh.isGiven();
-        String text = "the property " + SETTING + " of JPA must be true or false, not \"" + setting + "\"";
-        throw HoldfastException.of("HF_EINVALID", text + "; the classes belong in the refresh of each lock");
-    }
-
-    /** Returns the number of entities that it has read again. */
-    int run() {
-        boolean savesFirst = HibernateEntity.loadedIn(session).stream().anyMatch(this::mayHaveUnsavedElements);
-        if (savesFirst && !saveChanges()) return 0;
-        compare(HibernateEntity.loadedIn(session));
-        if (refusesOutdated && !outdated.isEmpty()) throw versions.refuse(outdated.get(0));
-        HibernateKeptEntities.watch(session, kept);
-        if ((stale.isEmpty() && deleted.stream().allMatch(this::staysAsItIs)) || !saveChanges()) return 0;
-        Runnable checkVersions = versions.watchEntities(); // Hibernate 7 also reloads what a cascade reaches
-        HibernateHeldValues held = new HibernateHeldValues(session);
-        HibernateDeletedEntities gone = new HibernateDeletedEntities(session, versions, deleted);
-        gone.detach(each -> !staysAsItIs(each));
-        HibernateStaleEntity.reload(stale, versions);
-        held.restore();
-        if (refusesOutdated) gone.requireNoReference();
-        checkVersions.run();
-        return stale.size();
-    }
-
-    /** A lock that names no class may be for any. */
-    private boolean staysAsItIs(HibernateEntity entity) {
-        return refusesOutdated && !refresh.classes().isEmpty() && !isNamed(entity);
-    }
-
-    private boolean isNamed(HibernateEntity entity) {
-        return refresh.names(entity.object.getClass());
+    void run() {
+        try {
+            boolean savesFirst = HibernateEntity.loadedIn(session).stream().anyMatch(this::mayHaveUnsavedElements);
+            boolean isSaved = savesFirst && saveChanges();
+            compare(HibernateEntity.loadedIn(session), isSaved);
+            if (!stale.isEmpty() && (isSaved || saveChanges())) reload();
+        } finally {
+            changes.putBack();
+        }
     }
 
     private boolean mayHaveUnsavedElements(HibernateEntity entity) {
-        return isNamed(entity) && entity.collections().stream().anyMatch(each -> each.isLoaded() || each.isChanged());
+        return entity.collections().stream().anyMatch(each -> each.isLoaded() || each.isChanged());
     }
 
     private boolean saveChanges() {
         try {
-            return new HibernateChanges(session).save(this::requireNoRival);
+            return changes.save(versions);
         } catch (OptimisticLockException e) {
             throw HibernateVersions.refuse(e);
         }
     }
 
-    private void requireNoRival(HibernateEntity changed) {
-        if (!changed.hasRival()) return;
-        boolean isProtected = versions.protects(changed) || versions.protectsByValues(changed);
-        throw isProtected ? versions.refuse(changed) : HibernateChanges.lostUpdate(changed);
+    private void reload() {
+        Runnable checkVersions = versions.watchEntities(); // Hibernate 7 also reloads what a cascade reaches
+        HibernateHeldValues held = new HibernateHeldValues(session);
+        HibernateStaleEntity.reload(List.copyOf(stale.values()), versions);
+        held.restore();
+        checkVersions.run();
     }
 
-    private void compare(List<HibernateEntity> entities) {
+    private void compare(List<HibernateEntity> entities, boolean comparesElements) {
         if (entities.isEmpty()) return;
         try (HibernateCopies copies = new HibernateCopies(session)) {
             copies.read(entities);
-            for (HibernateEntity each : entities) compare(each, copies.of(each));
+            for (HibernateEntity each : entities) {
+                HibernateEntity copy = copies.of(each);
+                if (!compareRow(each, copy)) continue;
+                each.collections().forEach(HibernateRefresh::forgetSize);
+                if (comparesElements) compareCollections(each, copy);
+            }
         }
+        filters.findStale(changed, this::refuse)
+                .forEach(each -> staleOf(each.owner).filtered().add(each));
     }
 
-    private void compare(HibernateEntity entity, HibernateEntity copy) {
+    /** Returns whether the entity may be read again. */
+    private boolean compareRow(HibernateEntity entity, HibernateEntity copy) {
         if (versions.protects(entity)
                 && !entity.isSameVersion(entity.version(), copy == null ? entity.readVersion() : copy.version())) {
-            outdated.add(entity);
-        } else if (copy == null && (HibernateCopies.canRead(entity) || entity.readRow() == null)) {
-            compareMissing(entity);
-        } else if (isNamed(entity)) {
-            entity.collections().forEach(HibernateRefresh::forgetSize);
-            List<Plural> differing = differing(entity, copy);
-            if (!isSame(entity, copy) || !differing.isEmpty()) stale.add(new HibernateStaleEntity(entity, differing));
-        } else if (!isSame(entity, copy)) {
-            compareUnnamed(entity, copy);
-        } else if (refresh.classes().isEmpty()) {
-            warnOfKeptCollections(entity, copy);
+            return refuse(entity);
         }
-    }
-
-    /** The row is deleted, or hidden as by {@code @SQLRestriction}. The session's own change can hide it too. */
-    private void compareMissing(HibernateEntity entity) {
-        if (entity.isWritten() || new HibernateRestriction(entity).mayBeOwnWork()) return;
-        if (versions.protectsByValues(entity)) {
-            outdated.add(entity);
-        } else {
-            deleted.add(entity);
-            if (staysAsItIs(entity)) kept.add(entity);
+        if (copy == null && (HibernateCopies.canRead(entity) || entity.readRow() == null)) {
+            // The row is deleted, or hidden as by @SQLRestriction. The session's own change can hide it too.
+            return !entity.isWritten() && !new HibernateRestriction(entity).mayBeOwnWork() && refuse(entity);
         }
-    }
-
-    private void compareUnnamed(HibernateEntity entity, HibernateEntity copy) {
-        boolean isChanged =
-                copy == null ? entity.hasRival() : new HibernateRivals(values, entity).haveChanged(copy.savedValues());
-        if (!isChanged && (staysAsItIs(entity) || versions.protectsByValues(entity))) return;
-        if (canKeep(entity) && !versions.protectsByValues(entity)) {
-            kept.add(entity);
-        } else if (isChanged && (versions.protectsByValues(entity) || wouldMixStates(entity, copy))) {
-            outdated.add(entity);
-        } else {
-            stale.add(new HibernateStaleEntity(entity, List.of()));
+        if (copy != null && isSame(entity, copy)) return true;
+        if (copy == null ? entity.hasRival() : new HibernateRivals(values, entity).haveChanged(copy.savedValues())) {
+            if (versions.protectsByValues(entity)) return refuse(entity);
+            changed.add(entity.object);
         }
-    }
-
-    /** Hibernate would write the old values of an entity that it takes for changed. */
-    private boolean canKeep(HibernateEntity entity) {
-        return staysAsItIs(entity) && !entity.isWritten() && entity.dirtyAttributes().length == 0;
-    }
-
-    /** New values beside old elements would be a state that the database has never had. */
-    private boolean wouldMixStates(HibernateEntity entity, HibernateEntity copy) {
-        if (copy == null || entity.isWritten() || entity.persister.isVersioned()) return false;
-        return !differing(entity, copy).isEmpty();
+        staleOf(entity);
+        return true;
     }
 
     /** Only of a row that this transaction has written is it certain that no rival has made the rounded value. */
     private boolean isSame(HibernateEntity entity, HibernateEntity copy) {
-        if (copy == null) return false;
         Type[] types = entity.persister.getPropertyTypes();
         return entity.isWritten()
                 ? values.areSameButForRounding(types, entity.savedValues(), copy.savedValues())
                 : values.areSame(types, entity.savedValues(), copy.savedValues());
     }
 
-    private void warnOfKeptCollections(HibernateEntity entity, HibernateEntity copy) {
-        for (Plural each : differing(entity, copy)) {
-            String role = each.type().getRole();
-            if (!each.isChanged()) HibernateWarnings.ofKeptCollection(session, role);
+    private void compareCollections(HibernateEntity entity, HibernateEntity copy) {
+        for (Plural each : entity.collections()) {
+            if (!each.isLoaded()) continue;
+            Kind kind = filters.add(entity, each);
+            if (kind == Kind.FILTERED) continue;
+            if (copy != null && values.haveSameElements(entity, each, copy.valueOf(each))) continue;
+            if (kind == Kind.UNKNOWN) throw HibernateVersions.refuseUnknown(entity, each, filters.failure);
+            staleOf(entity).whole().add(each);
         }
     }
 
@@ -175,19 +128,13 @@ final class HibernateRefresh {
         if (plural.value() instanceof PersistentCollection<?> collection) collection.postAction();
     }
 
-    /** Returns the loaded collections whose elements are not those of the copy. */
-    private List<Plural> differing(HibernateEntity entity, HibernateEntity copy) {
-        List<Plural> own = entity.collections();
-        if (copy == null) return own.stream().filter(Plural::isLoaded).toList();
-        List<Plural> ofCopy = copy.collections();
-        List<Plural> differing = new ArrayList<>();
-        for (int i = 0; i < own.size(); i++) {
-            Plural each = own.get(i);
-            Object present = ofCopy.get(i).value();
-            if (!each.isLoaded() || values.haveSameElements(each.type(), each.value(), present)) continue;
-            boolean isOwn = entity.isWritten() && values.haveRoundedElements(each.type(), each.value(), present);
-            if (!isOwn) differing.add(each);
-        }
-        return differing;
+    private HibernateStaleEntity staleOf(HibernateEntity entity) {
+        return stale.computeIfAbsent(
+                entity, key -> new HibernateStaleEntity(key, new ArrayList<>(), new ArrayList<>(), filters));
+    }
+
+    private boolean refuse(HibernateEntity entity) {
+        if (refusesConflicts) throw versions.refuse(entity);
+        return false;
     }
 }

@@ -9,15 +9,13 @@ import java.sql.Connection;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Map;
 import org.hibernate.ConnectionReleaseMode;
+import org.hibernate.FlushMode;
 import org.hibernate.HibernateException;
 import org.hibernate.engine.spi.EntityEntry;
 import org.hibernate.engine.spi.SessionImplementor;
-import org.hibernate.persister.entity.EntityPersister;
 import org.hibernate.resource.transaction.spi.TransactionCoordinator;
 import org.hibernate.resource.transaction.spi.TransactionObserver;
-import org.springframework.beans.DirectFieldAccessor;
 import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
@@ -57,29 +55,21 @@ final class HibernateSession {
         return changes;
     }
 
-    void addStates(Map<Object, EarlierEntities.State> states) {
-        for (HibernateEntity each : HibernateEntity.allOf(session)) {
-            Object entity = each.object;
-            EntityPersister persister = each.persister;
-            states.put(
-                    entity,
-                    new EarlierEntities.State(
-                            persister.getValues(entity),
-                            () -> persister.getValues(entity),
-                            values -> persister.setValues(entity, values)));
-        }
+    boolean hasEntities() {
+        return !HibernateEntity.allOf(session).isEmpty();
     }
 
-    void requireUnchanged() {
-        if (!hasChanges()) return;
-        String example = new HibernateChanges(session)
-                .example()
-                .map(entity -> " (such as " + entity + ")")
-                .orElse("");
-        throw HoldfastException.of(
-                "HF_ETRANSACTION",
-                "entities were changed before the lock, which does not protect those changes" + example
-                        + "; make them under the lock, or save them in an earlier transaction");
+    boolean hasUnsavedChanges() {
+        return new HibernateChanges(session).exist();
+    }
+
+    /** Returns the action that turns the flush on again. */
+    Runnable suspendFlush() {
+        FlushMode mode = session.getHibernateFlushMode();
+        session.setHibernateFlushMode(FlushMode.MANUAL);
+        return () -> {
+            if (session.isOpen()) session.setHibernateFlushMode(mode);
+        };
     }
 
     /** Spring makes a read-only transaction of JPA by turning its flush off. MariaDB's driver would take the mark. */
@@ -159,7 +149,7 @@ final class HibernateSession {
         /** A callback may have added another observer. If the list cannot be read, the server confirms the commit. */
         private boolean isLast() {
             try {
-                List<?> observers = (List<?>) new DirectFieldAccessor(coordinator).getPropertyValue("observers");
+                List<?> observers = HibernateInternals.observersOf(coordinator);
                 return observers.get(observers.size() - 1) == this;
             } catch (RuntimeException e) {
                 return false;
@@ -171,19 +161,13 @@ final class HibernateSession {
     }
 
     /** Brings the entities up to date after a lock. See {@link HibernateRefresh} for the flag. */
-    void refresh(Refresh refresh, boolean refusesOutdated) {
+    void refresh(Refresh refresh, boolean refusesConflicts) {
         bypassSharedCache();
-        int reloads = HibernateRefresh.isChosen(session, refresh)
-                ? new HibernateRefresh(session, refresh, refusesOutdated).run()
-                : new HibernateReload(session).run();
-        SpringRefreshes all = SpringRefreshes.current();
-        if (all.count(reloads)) HibernateWarnings.ofManyLocks(session, all.reloads);
+        new HibernateRefresh(session, refresh, refusesConflicts).run();
     }
 
-    /** Returns the check of versions that {@link #refresh} would make, for entities that may be detached by then. */
-    Runnable watchVersions(Refresh refresh) {
-        if (!HibernateRefresh.isChosen(session, refresh)) return () -> {};
-        return new HibernateVersions(session, refresh).watchRows();
+    HibernateEarlier watchEntities(Refresh refresh) {
+        return new HibernateEarlier(session, refresh);
     }
 
     static boolean isDeclaredEntity(Class<?> type) {
@@ -211,8 +195,7 @@ final class HibernateSession {
 
     /** Tells whether entities have unsaved changes, or were written in this transaction. */
     private boolean hasChanges() {
-        return new HibernateChanges(session).exist()
-                || HibernateEntity.allOf(session).stream().anyMatch(HibernateEntity::isWritten);
+        return hasUnsavedChanges() || HibernateEntity.allOf(session).stream().anyMatch(HibernateEntity::isWritten);
     }
 
     private boolean flushesAtCommit() {

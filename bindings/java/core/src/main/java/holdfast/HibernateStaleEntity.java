@@ -5,7 +5,7 @@ import holdfast.HibernateEntity.Plural;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.Supplier;
+import org.hibernate.Hibernate;
 import org.hibernate.collection.spi.PersistentCollection;
 import org.hibernate.event.spi.RefreshContext;
 import org.hibernate.type.CollectionType;
@@ -15,17 +15,18 @@ import org.hibernate.type.CollectionType;
  * collection that it finds in the entity, and gives the entity those that the session still has. So the collections to
  * keep leave the entity for the time of the reload.
  *
- * @param staleCollections the loaded collections that must be read again too
+ * @param whole the stale collections that must be read again too
+ * @param filtered the stale collections that have a replacement
  */
-record HibernateStaleEntity(HibernateEntity entity, List<Plural> staleCollections) {
+record HibernateStaleEntity(
+        HibernateEntity entity, List<Plural> whole, List<HibernateFiltered> filtered, HibernateFilters filters) {
     /** Notes all collections first, because Hibernate 7 also fills the entities that a cascade reaches. */
     static void reload(List<HibernateStaleEntity> all, HibernateVersions versions) {
-        List<HibernateStaleEntity> managed =
-                all.stream().filter(each -> each.entity.isManaged()).toList();
         List<List<Plural>> before =
-                managed.stream().map(each -> each.entity.collections()).toList();
-        managed.forEach(HibernateStaleEntity::reload);
-        for (int i = 0; i < managed.size(); i++) managed.get(i).finish(before.get(i), versions);
+                all.stream().map(each -> each.entity.collections()).toList();
+        all.forEach(each -> each.filtered.forEach(HibernateFiltered::replace));
+        all.forEach(HibernateStaleEntity::reload);
+        for (int i = 0; i < all.size(); i++) all.get(i).finish(before.get(i), versions);
     }
 
     private void reload() {
@@ -48,7 +49,7 @@ record HibernateStaleEntity(HibernateEntity entity, List<Plural> staleCollection
     /** The collections of one embedded value share their fate. */
     private boolean keeps(Plural plural) {
         return plural.value() instanceof PersistentCollection
-                && staleCollections.stream().noneMatch(stale -> stale.attribute() == plural.attribute());
+                && whole.stream().noneMatch(stale -> stale.attribute() == plural.attribute());
     }
 
     /** Returns the action that puts the attribute back. A setter may not expect null for a collection. */
@@ -62,23 +63,26 @@ record HibernateStaleEntity(HibernateEntity entity, List<Plural> staleCollection
     }
 
     private void finish(List<Plural> before, HibernateVersions versions) {
-        List<Plural> after = entity.collections();
-        for (int i = 0; i < before.size(); i++) {
-            Plural earlier = before.get(i);
-            if (earlier.value() == after.get(i).value()) continue;
-            if (keeps(earlier)) throw versions.refuse(entity); // the column that its elements refer to has changed
-            if (earlier.isLoaded()) entity.loadAgain(earlier);
+        for (Plural earlier : before) {
+            Object present = entity.valueOf(earlier);
+            if (present == earlier.value()) continue;
+            // The column that the elements refer to may have changed, or a neighbour in an embedded value.
+            if (!isExpected(earlier, present)) throw versions.refuse(entity);
+            if (earlier.isLoaded()) Hibernate.initialize(present);
             if (SpringThread.canObserveEnd()) watch(earlier, new HibernateValues(versions.session()));
         }
     }
 
+    private boolean isExpected(Plural earlier, Object present) {
+        if (filtered.stream().anyMatch(each -> each.replacement == present)) return true;
+        return !keeps(earlier) && !filters.has(earlier);
+    }
+
     /** A collection does not know of a change inside one of its embeddables. */
     private static void watch(Plural replaced, HibernateValues values) {
-        Supplier<List<?>> elements = () -> values.elements(replaced.type(), replaced.value());
-        List<?> before = replaced.isLoaded() ? elements.get() : null;
-        boolean canCompare = before != null && before.equals(elements.get());
+        Object before = values.content(replaced.type(), replaced.value());
         SpringThread.beforeCommit(() -> {
-            if (replaced.isChanged() || (canCompare && !before.equals(elements.get()))) {
+            if (replaced.isChanged() || !before.equals(values.content(replaced.type(), replaced.value()))) {
                 throw HibernateHeldValues.changedAfterReload(replaced.type().getRole());
             }
         });

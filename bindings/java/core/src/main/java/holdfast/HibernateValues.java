@@ -5,13 +5,18 @@ import static java.util.function.Function.identity;
 import static java.util.stream.Collectors.counting;
 import static java.util.stream.Collectors.groupingBy;
 
+import holdfast.HibernateEntity.Plural;
 import java.lang.reflect.Array;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
+import java.util.Collections;
+import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.stream.IntStream;
+import org.hibernate.Hibernate;
 import org.hibernate.bytecode.enhance.spi.LazyPropertyInitializer;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.metamodel.mapping.JdbcMapping;
@@ -61,17 +66,20 @@ record HibernateValues(SessionImplementor session) {
         return (isBasic && type.isEqual(known, other)) || stored(type, known).equals(stored(type, other));
     }
 
-    /** Compares two loaded collections. An entity among their elements counts only with its id. */
-    boolean haveSameElements(CollectionType type, Object one, Object other) {
-        if (one == null || other == null || other == UNFETCHED) return one == other;
-        List<?> ofOne = elements(type, one);
-        List<?> ofOther = elements(type, other);
-        return ofOne.equals(ofOther) || (!hasOrder(type, one) && count(ofOne).equals(count(ofOther)));
+    /** Compares an entity's loaded collection with a copy. An entity among their elements counts only with its id. */
+    boolean haveSameElements(HibernateEntity owner, Plural own, Object other) {
+        if (other == null || other == UNFETCHED) return false;
+        return areSameElements(own, elements(own.type(), own.value()), elements(own.type(), other))
+                || (owner.isWritten() && haveRoundedElements(own.type(), own.value(), other));
+    }
+
+    boolean areSameElements(Plural of, List<?> one, List<?> other) {
+        return one.equals(other)
+                || (!hasOrder(of.type(), of.value()) && count(one).equals(count(other)));
     }
 
     /** Tells whether the columns may have made the elements of the second collection of those of the first. */
-    boolean haveRoundedElements(CollectionType type, Object written, Object read) {
-        if (read == null || read == UNFETCHED) return false;
+    private boolean haveRoundedElements(CollectionType type, Object written, Object read) {
         List<?> exact = elements(type, written);
         List<?> rounded = new ArrayList<>(elements(type, read));
         if (hasOrder(type, written) || exact.size() != rounded.size()) return ColumnRounding.explains(exact, rounded);
@@ -103,8 +111,40 @@ record HibernateValues(SessionImplementor session) {
                     .map(each -> Arrays.asList(each.getKey(), stored(type, each.getValue())))
                     .toList();
         }
-        Collection<?> all = collection instanceof Collection<?> plain ? plain : listOf(collection);
-        return all.stream().map(each -> stored(type, each)).toList();
+        return elementsOf(collection).stream().map(each -> stored(type, each)).toList();
+    }
+
+    static Collection<?> elementsOf(Object collection) {
+        if (collection instanceof Map<?, ?> map) return map.values();
+        return collection instanceof Collection<?> plain ? plain : listOf(collection);
+    }
+
+    List<Object> contents(Type[] types, Object[] values) {
+        return IntStream.range(0, types.length)
+                .mapToObj(i -> content(types[i], values[i]))
+                .toList();
+    }
+
+    /** Returns a form that shows whether the value changes in place. It loads no collection. */
+    Object content(Type type, Object value) {
+        if (value == null || value == UNFETCHED) return List.of();
+        if (type instanceof ComponentType embedded)
+            return contents(embedded.getSubtypes(), embedded.getPropertyValues(value));
+        if (!(type instanceof CollectionType role)) return canCompare(type, value) ? stored(type, value) : value;
+        if (!Hibernate.isInitialized(value)) return new Plural(0, role, value).isChanged();
+        Type ofElement = role.getElementType(session.getFactory());
+        List<?> keys = value instanceof Map<?, ?> map ? new ArrayList<>(map.keySet()) : List.of();
+        return List.of(
+                keys,
+                elementsOf(value).stream().map(each -> content(ofElement, each)).toList());
+    }
+
+    static Object implementationOf(Object value) {
+        return Hibernate.isInitialized(value) ? Hibernate.unproxy(value) : value;
+    }
+
+    static Set<Object> identitySet() {
+        return Collections.newSetFromMap(new IdentityHashMap<>());
     }
 
     /** Returns a form of the value that has equals(), and is never null. */

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 package holdfast;
 
+import holdfast.HibernateEntity.Plural;
 import jakarta.persistence.EntityManagerFactory;
 import jakarta.persistence.OptimisticLockException;
 import java.util.ArrayList;
@@ -8,7 +9,7 @@ import java.util.List;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.springframework.orm.ObjectOptimisticLockingFailureException;
 
-/** Keeps the check of {@code @Version} for the entities that a lock is not for, since a reload would hide a change. */
+/** The conflicts of a lock. A reload would hide a new version, so the lock checks it, unless it names the class. */
 record HibernateVersions(SessionImplementor session, Refresh refresh) {
     /** No other transaction can change a row that this one has written. */
     boolean protects(HibernateEntity entity) {
@@ -25,7 +26,8 @@ record HibernateVersions(SessionImplementor session, Refresh refresh) {
     /** Returns a check that the protected entities have kept their present versions, as through a reload. */
     Runnable watchEntities() {
         List<Runnable> checks = new ArrayList<>();
-        for (HibernateEntity each : protectedEntities()) {
+        for (HibernateEntity each : HibernateEntity.loadedIn(session)) {
+            if (!protects(each)) continue;
             Object version = each.version();
             checks.add(() -> {
                 if (!each.isManaged() || !each.isSameVersion(version, each.version())) throw refuse(each);
@@ -34,25 +36,25 @@ record HibernateVersions(SessionImplementor session, Refresh refresh) {
         return () -> checks.forEach(Runnable::run);
     }
 
-    /** Returns a check that their rows still have these versions. It works after a rollback has detached them. */
-    Runnable watchRows() {
-        List<Runnable> checks = new ArrayList<>();
-        for (HibernateEntity each : protectedEntities()) {
-            Object version = each.version();
-            checks.add(() -> {
-                if (!each.isSameVersion(version, each.readVersion())) throw refuse(each);
-            });
-        }
-        return () -> checks.forEach(Runnable::run);
+    /** For an entity with an unsaved change that a rival's change collides with. */
+    RuntimeException refuseChange(HibernateEntity entity) {
+        if (protects(entity) || protectsByValues(entity)) return refuse(entity);
+        String text = entity + " was changed before the guard, from values that are stale by now";
+        return HoldfastException.of("HF_RETRY", text + SqlErrors.REPEAT + " with the guard first");
     }
 
-    private List<HibernateEntity> protectedEntities() {
-        return HibernateEntity.loadedIn(session).stream().filter(this::protects).toList();
-    }
-
-    /** Forbids the commit. It gives no HF_RETRY, since a repeated method would not repeat its caller's check. */
+    /**
+     * Forbids the commit. It gives no HF_RETRY, since a repeated method would not repeat its caller's check. The
+     * second-level cache loses the entity, or the next request would read the old values again.
+     */
     RuntimeException refuse(HibernateEntity entity) {
-        return forbidCommit(failure(entity));
+        EntityManagerFactory factory = session.getFactory();
+        String name = entity.persister.getEntityName();
+        factory.getCache().unwrap(org.hibernate.Cache.class).evictEntityData(name, entity.id);
+        String text = entity + " was loaded before the lock, and its row has been changed or deleted since; repeat the "
+                + "whole request, or load the entity under the lock. To accept a new version, name the class in the "
+                + "lock's refresh. After the request's own bulk update or delete, refresh or detach the entity";
+        return forbidCommit(new ObjectOptimisticLockingFailureException(name, entity.id, text, null));
     }
 
     /** For the failure of a lock's own flush, which Spring does not translate. */
@@ -60,20 +62,11 @@ record HibernateVersions(SessionImplementor session, Refresh refresh) {
         return forbidCommit(new ObjectOptimisticLockingFailureException(cause.getMessage(), cause));
     }
 
-    RuntimeException failure(HibernateEntity entity) {
-        String text = evictAndExplain(session, entity);
-        return new ObjectOptimisticLockingFailureException(entity.persister.getEntityName(), entity.id, text, null);
-    }
-
-    /** The second-level cache loses the entity, or the next request would read the old values again. */
-    static String evictAndExplain(SessionImplementor session, HibernateEntity entity) {
-        EntityManagerFactory factory = session.getFactory();
-        factory.getCache()
-                .unwrap(org.hibernate.Cache.class)
-                .evictEntityData(entity.persister.getEntityName(), entity.id);
-        return entity + " was loaded before the lock, and its row has been changed or deleted since; repeat the "
-                + "whole request, or if the lock is for this class, name the class in the lock's refresh. If the "
-                + "request's own bulk update or delete is the cause, refresh or detach the entity after that statement";
+    static RuntimeException refuseUnknown(HibernateEntity entity, Plural plural, Throwable cause) {
+        String text = "the collection " + plural.type().getRole() + " of " + entity + " differs from the database, and "
+                + "Holdfast cannot tell whether it is stale or filtered, because a native query has loaded it, or this "
+                + "version of Hibernate is unknown; load the collection under the lock";
+        return forbidCommit(HoldfastException.of("HF_ETRANSACTION", text, cause));
     }
 
     private static RuntimeException forbidCommit(RuntimeException refusal) {

@@ -143,66 +143,36 @@ public final class Option {
     }
 
     /**
-     * Names the classes of the JPA entities that a lock is for. If Spring's session has loaded such entities before the
-     * lock, they are brought up to date, with their versions and their whole collections.
+     * Lets a lock accept a new {@code @Version} of these classes of JPA entities. Name a class only if the program
+     * decides nothing on its entities before the lock.
      *
-     * <p>Any other entity keeps its loaded collections, and the check of its {@code @Version}. If its row has another
-     * version by now, the call fails with Spring's {@code ObjectOptimisticLockingFailureException}, which
-     * {@link #retries} does not repeat. The property {@code holdfast.check-versions=true} of a persistence unit gives
-     * that rule to the locks without this option too. Otherwise they read all entities again.
+     * <p><b>With or without this option,</b> each new lock gives the entities of Spring's session the values that a new
+     * query would give them. A collection keeps the filter of its fetch join or {@code @Filter}, and the elements that
+     * the session has added or changed.
      *
-     * <p><b>Each new lock compares the session's entities with their rows.</b> If somebody else has changed or deleted
-     * a row, the outcome depends on the entity:
+     * <p><b>A deleted row is a conflict, and so is a new version</b> of a class that is not named, even if the program
+     * has only read the entity. The call fails with Spring's {@code ObjectOptimisticLockingFailureException}, which
+     * {@link #retries} does not repeat. With {@code @OptimisticLocking}, any change counts as a new version. A row that
+     * somebody else has hidden behind {@code @SQLRestriction} counts as deleted. Your own bulk update or delete counts
+     * as somebody else's change, so refresh or detach the entity after it.
      *
-     * <ul>
-     *   <li>An entity whose class is named is read again, and so is each of its loaded collections whose elements
-     *       differ from the database. That holds for all loaded entities of the class, and not only for the one that is
-     *       locked. If its row is deleted, the entity is detached: {@code find} returns null, a later change to the
-     *       entity fails the commit, and {@code remove} does nothing.
-     *   <li>Any other entity with {@code @Version} or {@code @OptimisticLocking} fails the call, even if the program
-     *       has only read it. With {@code @Version}, a change counts only if the version is new. Repeat the whole
-     *       request.
-     *   <li>Any other entity keeps its values, and a flush that would update or delete it fails. But it is read again
-     *       if Hibernate would otherwise write its old values, as for a converted value without {@code equals()}, or if
-     *       Hibernate 7 reaches it by a cascade from an entity that is read again.
-     *   <li>If the lock names no class at all, an entity with neither annotation is read again or detached, as if it
-     *       were named, but keeps its collections. The call fails if its row has changed and a loaded collection
-     *       differs from the database too. If only a collection differs, Holdfast warns once.
-     * </ul>
+     * <p><b>An unsaved change survives,</b> and the lock may flush it. If somebody else has changed the same attribute,
+     * the call fails: with Spring's exception if a version protects the entity, and otherwise with {@code HF_RETRY}.
      *
-     * <p>A collection that is read again is a new object, and so is an embeddable, a converted value or a map of JSON
-     * whose content has changed. So call a getter such as {@code account.getEntries()} after the lock. If you change
-     * the earlier object, the commit fails with {@code HF_ETRANSACTION}. A collection that is read again loses the
-     * filter of a fetch join, but a {@code @Filter} that is still enabled applies to it.
+     * <p>A collection whose elements have changed is a new object, and so is an embeddable, a converted value or a map
+     * of JSON whose content has changed. So call a getter such as {@code account.getEntries()} after the lock. If you
+     * change the earlier object, the commit fails with {@code HF_ETRANSACTION}.
      *
-     * <p>A row that somebody else has hidden behind {@code @SQLRestriction} counts as deleted. A deleted entity is not
-     * detached while it is in a collection that stays. If another entity still refers to a detached one, the call
-     * fails.
+     * <p><b>The comparison costs</b> one query for each class, each kind of loaded collection and each filter, and
+     * calls {@code @PostLoad} on a copy of each entity. An entity with an association in its id costs up to three
+     * queries of its own. Each lock reads the rows of all entities, so take many names in one call, or clear the
+     * session between the rounds of a long loop. Taking a lock again leaves the entities alone.
      *
-     * <p>Your own bulk update or delete counts as somebody else's change, and so does the work of a trigger. So name
-     * that class, or refresh or detach the entity after the statement. For an entity that is not named, a difference
-     * does not count if your own earlier write can explain it: a rounded value, an attribute that is not insertable or
-     * not updatable, a {@code @Formula}, or a default under {@code @DynamicInsert}.
-     *
-     * <p>The lock flushes the session if it must read an entity again, or if a named entity has a loaded collection. If
-     * an entity has unsaved changes and its row has changed too, the call fails: with Spring's exception if
-     * {@code @Version} or {@code @OptimisticLocking} protects the entity, and otherwise with {@code HF_RETRY}.
-     *
-     * <p><b>The comparison costs</b> one query for each class in the session, and calls {@code @PostLoad} on a copy of
-     * each entity. An entity with {@code @IdClass}, or with an association in its id, costs up to three queries of its
-     * own. So take all locks of a transaction in one call, and clear the session between the rounds of a long loop.
-     * Taking a lock again leaves the entities alone, unless this option adds a class.
-     *
-     * <p><b>With neither this option nor the property,</b> a lock reads all entities again, at two queries for each.
-     * They get their new versions, so {@code @Version} no longer protects a check from before the lock. Their loaded
-     * collections are dropped, and are read again in full at their next use, or else just before the commit. Changes to
-     * the earlier collection objects are not saved, and a row behind {@code @SQLRestriction} fails the call.
-     *
-     * @param classes entity classes or their supertypes, which may be none
+     * @param classes entity classes or their supertypes
      * @return an option for an exclusive lock, for {@link Transactions} and for {@link Jdbc#lockIn}
      */
     public static Option refresh(Class<?>... classes) {
-        return new Option(REFRESH, new Refresh(true, Set.copyOf(Arrays.asList(classes))));
+        return new Option(REFRESH, new Refresh(Set.copyOf(Arrays.asList(classes))));
     }
 
     /**

@@ -9,11 +9,10 @@ import java.util.Set;
 /**
  * What a lock was told with {@link Option#refresh}.
  *
- * @param isGiven false for a lock without that option, which follows the setting of each persistence unit
- * @param classes the classes of the entities that the lock is for
+ * @param classes the classes of the entities whose new versions the lock accepts
  */
-record Refresh(boolean isGiven, Set<Class<?>> classes) {
-    static final Refresh DEFAULT = new Refresh(false, Set.of());
+record Refresh(Set<Class<?>> classes) {
+    static final Refresh DEFAULT = new Refresh(Set.of());
 
     static Refresh of(Map<String, Object> options) {
         return (Refresh) options.getOrDefault(Option.REFRESH, DEFAULT);
@@ -28,9 +27,8 @@ record Refresh(boolean isGiven, Set<Class<?>> classes) {
     }
 
     Refresh and(Refresh other) {
-        if (!other.isGiven) return this;
         Set<Class<?>> both = new HashSet<>(classes);
         both.addAll(other.classes);
-        return new Refresh(true, both);
+        return new Refresh(both);
     }
 }

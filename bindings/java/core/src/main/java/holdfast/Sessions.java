@@ -3,9 +3,7 @@ package holdfast;
 
 import java.sql.Connection;
 import java.util.ArrayList;
-import java.util.IdentityHashMap;
 import java.util.List;
-import java.util.Map;
 import org.springframework.orm.jpa.EntityManagerHolder;
 
 /**
@@ -25,19 +23,11 @@ final class Sessions {
         refresh(refresh, false);
     }
 
-    /** For a lock that the transaction has already. It only refreshes if it is for further classes. */
-    static void refreshFurther(Refresh refresh) {
-        if (refresh.classes().isEmpty()) return;
-        Refresh latest = SpringRefreshes.current().latest;
-        if (latest != null && !refresh.classes().stream().allMatch(latest::names)) refresh(latest.and(refresh));
-    }
-
-    private static void refresh(Refresh refresh, boolean refusesOutdated) {
+    private static void refresh(Refresh refresh, boolean refusesConflicts) {
         refresh.classes().forEach(Sessions::requireEntity);
         clearQueryCaches();
         if (!Libraries.HAS_RECENT_HIBERNATE) return;
-        HibernateSession.bound().forEach(each -> each.refresh(refresh, refusesOutdated));
-        SpringRefreshes.current().latest = refresh;
+        HibernateSession.bound().forEach(each -> each.refresh(refresh, refusesConflicts));
     }
 
     /** Without a session, nothing tells whether some entity implements an interface or is mapped in XML. */
@@ -52,13 +42,12 @@ final class Sessions {
         throw HoldfastException.of("HF_EINVALID", text);
     }
 
-    /** Returns a check of the versions that the sessions' entities have now, for the retries of a call. */
-    static Runnable watchVersions(Refresh refresh) {
-        List<Runnable> checks = new ArrayList<>();
-        if (Libraries.HAS_RECENT_HIBERNATE) {
-            HibernateSession.bound().forEach(each -> checks.add(each.watchVersions(refresh)));
-        }
-        return () -> checks.forEach(Runnable::run);
+    /** Notes the sessions' entities, for the retries of a call. */
+    static List<HibernateEarlier> watchEntities(Refresh refresh) {
+        if (!Libraries.HAS_RECENT_HIBERNATE) return List.of();
+        return HibernateSession.bound().stream()
+                .map(each -> each.watchEntities(refresh))
+                .toList();
     }
 
     /** The part of {@link #refresh} that sends nothing, and leaves entities alone. */
@@ -88,7 +77,8 @@ final class Sessions {
     /** Tells whether a session may have cached a value. */
     static boolean mayHaveRead() {
         return (Libraries.HAS_MYBATIS && MyBatisSessions.isInUse())
-                || !entityStates().isEmpty();
+                || (Libraries.HAS_RECENT_HIBERNATE
+                        && HibernateSession.bound().stream().anyMatch(HibernateSession::hasEntities));
     }
 
     /** Describes the writes that the database has not seen yet. If two such lists differ, so do the writes. */
@@ -99,16 +89,21 @@ final class Sessions {
         return writes;
     }
 
-    /** Returns the state of each managed entity, by its identity. */
-    static Map<Object, EarlierEntities.State> entityStates() {
-        Map<Object, EarlierEntities.State> states = new IdentityHashMap<>();
-        if (Libraries.HAS_RECENT_HIBERNATE) HibernateSession.bound().forEach(each -> each.addStates(states));
-        return states;
+    /** Tells whether entities have unsaved changes. */
+    static boolean haveChanges() {
+        return Libraries.HAS_RECENT_HIBERNATE
+                && HibernateSession.bound().stream().anyMatch(HibernateSession::hasUnsavedChanges);
     }
 
-    /** Refuses entities that were changed before the lock, since their new values may stem from stale ones. */
-    static void requireUnchanged() {
-        if (Libraries.HAS_RECENT_HIBERNATE) HibernateSession.bound().forEach(HibernateSession::requireUnchanged);
+    /** Runs a commit that must not save the changes of entities. */
+    static void withoutFlush(Runnable commit) {
+        List<Runnable> undo = new ArrayList<>();
+        try {
+            if (Libraries.HAS_RECENT_HIBERNATE) HibernateSession.bound().forEach(each -> undo.add(each.suspendFlush()));
+            commit.run();
+        } finally {
+            undo.forEach(Runnable::run);
+        }
     }
 
     /** Refuses a work that may have read from the second-level cache of MyBatis. */

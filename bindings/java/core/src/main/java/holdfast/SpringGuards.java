@@ -82,8 +82,7 @@ public final class SpringGuards {
      * @throws HoldfastException.Busy after 10 s, or at once if this thread holds a name in another way, such as
      *     {@link Store#asLock}. In that case guard the lock that it has, with {@code lock.grant().guard(connection)}
      * @throws HoldfastException.Retry if the transaction's snapshot may hide the writes of an earlier holder
-     * @throws HoldfastException with {@code HF_ETRANSACTION} outside a transaction, or if entities were changed before
-     *     the first join of the transaction
+     * @throws HoldfastException with {@code HF_ETRANSACTION} outside a transaction
      */
     public void join(Store store, String... names) {
         join(store, List.of(names));
@@ -109,16 +108,11 @@ public final class SpringGuards {
     private void lockAndGuard(
             Store store, Connection connection, Collection<String> names, Map<String, Object> request) {
         List<String> missing = new ArrayList<>(names);
-        List<Joined> earlier = joined();
-        for (Joined joined : earlier) {
+        for (Joined joined : joined()) {
             // A rollback to a savepoint may have undone the earlier guard.
             if (missing.removeAll(joined.names())) joined.grant().guardDatabase(connection);
         }
-        if (missing.isEmpty()) {
-            Sessions.refreshFurther(Refresh.of(request));
-            return;
-        }
-        if (earlier.isEmpty()) Sessions.requireUnchanged();
+        if (missing.isEmpty()) return;
         if (Libraries.HAS_HIBERNATE && !Libraries.HAS_RECENT_HIBERNATE) OlderHibernate.requireNoEntities();
         Runnable requireNoRival = SpringRivals.watch(store, missing, request);
         try {

@@ -64,12 +64,8 @@ public final class SpringLockIn {
         Sessions.requireKnown();
         try {
             SpringThread.keepingRoutes(() -> {
-                if (step.getAsBoolean()) {
-                    Sessions.refresh(refresh);
-                } else {
-                    Sessions.clearQueryCaches();
-                    Sessions.refreshFurther(refresh);
-                }
+                if (step.getAsBoolean()) Sessions.refresh(refresh);
+                else Sessions.clearQueryCaches();
             });
         } catch (HoldfastException.Retry e) {
             throw JoinedLocks.current().refuse(e);

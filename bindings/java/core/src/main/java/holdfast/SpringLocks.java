@@ -382,14 +382,9 @@ public final class SpringLocks {
         if (!names.isEmpty()) CountedAcquire.around(store, names, steps::call);
     }
 
-    /**
-     * Notes a call whose locks an outer call has.
-     *
-     * @param options its options, of which only {@link Option#refresh} counts
-     */
-    public void reenter(Option... options) {
+    /** Notes a call whose locks an outer call has. */
+    public void reenter() {
         CountedAcquire.countReentry(store);
-        Sessions.refreshFurther(Refresh.of(Option.collect(options)));
     }
 
     /** A call that gives way to its retry is not busy. */
@@ -415,7 +410,6 @@ public final class SpringLocks {
                 throw HoldfastException.interrupted("the wait for " + name, e);
             }
         }
-        Sessions.refreshFurther(Refresh.of(request));
         return grants;
     }
 
@@ -513,7 +507,6 @@ public final class SpringLocks {
         try {
             requireNoRival(check);
             guard(List.of(lock.grant()), deadline == null ? Deadline.in(Database.WAIT) : deadline);
-            if (!isNew) Sessions.refreshFurther(Refresh.of(request));
         } catch (RuntimeException e) {
             lock.unlock();
             throw e;

@@ -79,10 +79,7 @@ public final class SpringTransaction extends Transaction {
     @Override
     void prepare() {
         JoinedLocks.current().ownBy(locks, connection);
-        Refresh refresh = locks.terms.refresh().and(Refresh.of(locks.grants));
-        Sessions.refresh(refresh);
-        entities.checkVersions(() -> Sessions.watchVersions(refresh));
-        entities.beginAttempt(Sessions.entityStates());
+        entities.beginAttempt(locks.terms.refresh().and(Refresh.of(locks.grants)));
         watchRoute.run();
     }
 
@@ -163,7 +160,7 @@ public final class SpringTransaction extends Transaction {
     void cancel() {
         try {
             connection.rollback();
-            manager.commit(status);
+            Sessions.withoutFlush(() -> manager.commit(status));
         } catch (SQLException | RuntimeException e) {
             rollBack(e);
         }

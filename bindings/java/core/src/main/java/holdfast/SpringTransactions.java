@@ -13,9 +13,8 @@ import org.springframework.transaction.support.DefaultTransactionDefinition;
  * outside {@code @Transactional}. The work may call {@code @Transactional} methods, which join its transaction.
  *
  * <p>Under open-in-view, the entities that the request has loaded are brought up to date after the guard, as
- * {@link Option#refresh} says, and stay managed. If one has unsaved changes, the call is refused with
- * {@code HF_ETRANSACTION}. A rollback detaches them all, as it always does in Spring, so work with
- * {@link Option#retries} must load its entities itself.
+ * {@link Option#refresh} says, and stay managed. A rollback detaches them all, as it always does in Spring, so work
+ * with {@link Option#retries} must load the entities that it changes.
  *
  * <p>If a mapper of MyBatis has a second-level cache, its factory needs {@link MyBatisCacheBypass}. Without it, work
  * that uses the factory is rolled back with {@code HF_ETRANSACTION}.
@@ -112,7 +111,6 @@ public final class SpringTransactions extends Transactions<SpringTransaction> {
 
     @Override
     Function<Locks, SpringTransaction> startCall() {
-        Sessions.requireUnchanged();
         EarlierEntities entities = new EarlierEntities();
         return locks -> begin(locks, entities);
     }

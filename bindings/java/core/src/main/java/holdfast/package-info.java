@@ -39,7 +39,7 @@ package holdfast;
  *     other mistakes                SpringWarnings, SpringSeata
  *
  * The sessions of ORMs, whose caches a lock makes stale
- *     all sessions of a thread      Sessions, SpringRefreshes, EarlierEntities
+ *     all sessions of a thread      Sessions, EarlierEntities
  *     Hibernate                     Hibernate*, beginning with HibernateSession, and ColumnRounding
  *     MyBatis                       MyBatis*
  *

@@ -166,17 +166,6 @@ public class HoldfastAutoConfiguration {
         }
     }
 
-    @Configuration(proxyBeanMethods = false)
-    @ConditionalOnClass(
-            name = {"jakarta.persistence.EntityManagerFactory", "org.springframework.orm.jpa.EntityManagerHolder"})
-    static class JpaConfiguration {
-        @Bean
-        @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-        static VersionChecks holdfastVersionChecks(Environment environment) {
-            return new VersionChecks(environment);
-        }
-    }
-
     /** Boot gives each binder its registries, so this needs no order among the auto-configurations. */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(name = "io.micrometer.core.instrument.binder.MeterBinder")

@@ -27,12 +27,6 @@ public class HoldfastProperties {
     private boolean requireShared;
 
     /**
-     * Whether a lock keeps the check of JPA's Version, and the loaded collections, for each entity whose class is not
-     * in the lock's refresh. Turn it on: without it, a lock reads all entities again, with their new versions.
-     */
-    private boolean checkVersions;
-
-    /**
      * Whether the annotations and TransactionLocker report a busy lock or a conflict as Spring's
      * CannotAcquireLockException, so that the handlers and retry loops of SELECT ... FOR UPDATE catch it.
      */
@@ -118,20 +112,6 @@ public class HoldfastProperties {
      */
     public void setTranslateExceptions(boolean translateExceptions) {
         this.translateExceptions = translateExceptions;
-    }
-
-    /** {@return whether a lock keeps the check of the versions of entities} */
-    public boolean isCheckVersions() {
-        return checkVersions;
-    }
-
-    /**
-     * Sets {@code holdfast.check-versions}.
-     *
-     * @param checkVersions whether a lock keeps the check of the versions of entities
-     */
-    public void setCheckVersions(boolean checkVersions) {
-        this.checkVersions = checkVersions;
     }
 
     /** {@return whether the starter looks for calls of an annotated method from its own bean} */

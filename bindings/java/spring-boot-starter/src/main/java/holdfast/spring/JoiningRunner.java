@@ -40,7 +40,7 @@ record JoiningRunner(SpringLocks locks, OuterTransactions outer, Settings settin
     }
 
     private Object reenter(Call call) throws Exception {
-        locks.reenter(call.withWait(settings.lockOptions));
+        locks.reenter();
         return call.proceed();
     }
 

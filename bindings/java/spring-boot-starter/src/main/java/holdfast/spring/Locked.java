@@ -81,7 +81,7 @@ public @interface Locked {
     String[] key();
 
     /**
-     * The classes of the JPA entities that the lock is for, as in {@link TransactionLock#refresh}.
+     * The classes of the JPA entities whose new version the lock accepts, as in {@link TransactionLock#refresh}.
      *
      * @return entity classes or their supertypes
      */

@@ -63,7 +63,7 @@ public @interface Once {
     String request() default "";
 
     /**
-     * The classes of the JPA entities that the key's lock is for, as in {@link TransactionLock#refresh}. It needs a
+     * The classes of the JPA entities whose new version is accepted, as in {@link TransactionLock#refresh}. It needs a
      * transaction. Beside another lock, the classes of both annotations count.
      *
      * @return entity classes or their supertypes

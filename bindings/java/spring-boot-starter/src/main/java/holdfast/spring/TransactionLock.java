@@ -52,9 +52,8 @@ public @interface TransactionLock {
     String[] key();
 
     /**
-     * The classes of the JPA entities that the lock is for. Such entities are brought up to date if they were loaded
-     * before the lock. Any other entity keeps the check of its {@code @Version}, as {@link holdfast.Option#refresh}
-     * says. If no class is named, that rule needs {@code holdfast.check-versions=true}.
+     * The classes of the JPA entities whose new {@code @Version} the lock accepts. The lock brings all earlier entities
+     * up to date, and a new version of any other class fails the call, as {@link holdfast.Option#refresh} says.
      *
      * @return entity classes or their supertypes
      */

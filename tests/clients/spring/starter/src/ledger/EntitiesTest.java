@@ -6,32 +6,24 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotNull;
-import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertSame;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import holdfast.Codec;
-import holdfast.Grant;
 import holdfast.HoldfastException;
 import holdfast.Option;
-import holdfast.SpringGuards;
-import holdfast.SpringTransactions;
 import holdfast.Store;
-import holdfast.ThreadLock;
-import holdfast.spring.HoldfastAutoConfiguration;
-import jakarta.persistence.EntityManagerFactory;
-import jakarta.persistence.OptimisticLockException;
+import jakarta.persistence.LockModeType;
 import java.math.BigDecimal;
-import java.sql.SQLException;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
-import javax.sql.DataSource;
 import javax.sql.rowset.serial.SerialBlob;
 import ledger.Model.Cart;
+import ledger.Model.Customer;
 import ledger.Model.Deposit;
 import ledger.Model.Part;
 import ledger.Model.Purchase;
@@ -53,73 +45,12 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import org.mockito.Mockito;
-import org.springframework.boot.autoconfigure.AutoConfigurations;
-import org.springframework.boot.test.context.runner.ApplicationContextRunner;
-import org.springframework.jdbc.datasource.DataSourceUtils;
 
-/** With holdfast.check-versions, a lock keeps the versions and the collections of the entities that it is not for. */
+/** A lock brings the earlier entities up to date, and fails for a new version or a deleted row. */
 @Tag("slow")
-class CheckedVersionsTest extends Scenes {
-    private static final Option FOR_DEPOSITS = Option.refresh(Deposit.class);
-
-    @Override
-    boolean checksVersions() {
-        return true;
-    }
-
-    private <T> T bean(Class<T> type) {
-        return ledger.context.getBean(type);
-    }
-
-    private void under(String form, Runnable work) {
-        String name = "account:" + id;
-        switch (form) {
-            case "@Once" -> bean(Refunds.class).once(name, work);
-            case "@Locked alone" -> bean(Refunds.class).withoutTransaction(name, () -> ledger.inTransaction(work));
-            case "run" -> bean(SpringTransactions.class).run(name, tx -> textAfter(work), FOR_DEPOSITS);
-            case "once" -> bean(SpringTransactions.class).once(name, Codec.TEXT, tx -> textAfter(work), FOR_DEPOSITS);
-            case "asLock outside" -> underOuterLock(name, work);
-            case "guard" -> underGuard(name, work);
-            case "join" -> ledger.inTransaction(() -> {
-                new SpringGuards(bean(DataSource.class)).join(bean(Store.class), List.of(name), FOR_DEPOSITS);
-                work.run();
-            });
-            default -> Locks.Form.valueOf(form).run(ledger.locks, name, work);
-        }
-    }
-
-    private static String textAfter(Runnable work) {
-        work.run();
-        return "done";
-    }
-
-    private void underOuterLock(String name, Runnable work) {
-        ThreadLock lock = bean(Store.class).asLock(name, FOR_DEPOSITS);
-        lock.lock();
-        try {
-            ledger.inTransaction(work);
-        } finally {
-            lock.unlock();
-        }
-    }
-
-    private void underGuard(String name, Runnable work) {
-        try (Grant grant = bean(Store.class).lock(name, FOR_DEPOSITS)) {
-            ledger.inTransaction(() -> {
-                grant.guard(DataSourceUtils.getConnection(bean(DataSource.class)));
-                work.run();
-            });
-        } catch (InterruptedException e) {
-            throw new IllegalStateException(e);
-        }
-    }
-
+class EntitiesTest extends Scenes {
     @ParameterizedTest
-    @ValueSource(strings = {
-        "TRANSACTION_LOCK", "LOCKER", "LOCKED", "AS_LOCK", "ONCE",
-        "@Once", "@Locked alone", "run", "once", "asLock outside", "guard", "join"
-    })
+    @EachForm
     void eachFormRefusesAChangedPurchaseAndRefreshesItsAccount(String form) {
         assertRefused(() -> ledger.inView(() -> {
             entities.find(Purchase.class, id);
@@ -133,7 +64,6 @@ class CheckedVersionsTest extends Scenes {
             under(form, () -> deposit.add(cart.parts.size()));
         });
         assertEquals(List.of(0, 1002), List.of(ledger.amount("paid", id), ledger.amount("deposit", id)));
-        assertThat(warningsWith("check-versions")).isEmpty();
     }
 
     @Test
@@ -159,23 +89,6 @@ class CheckedVersionsTest extends Scenes {
             lock(FOR_DEPOSITS);
         }));
         assertEquals(1, runs.get());
-    }
-
-    @ParameterizedTest
-    @ValueSource(booleans = {false, true})
-    void aRetryAfterADeadlockStillChecksWhatItsCallerHasLoaded(boolean hasRival) {
-        AtomicInteger runs = new AtomicInteger();
-        Runnable request = () -> ledger.inView(() -> {
-            entities.find(Purchase.class, id);
-            bean(Refunds.class).withRetries("account:" + id, () -> {
-                if (runs.incrementAndGet() > 1) return;
-                if (hasRival) rivalChanges("purchase");
-                throw new IllegalStateException(new SQLException("a deadlock", "40001"));
-            });
-        });
-        if (hasRival) assertRefused(request);
-        else request.run();
-        assertEquals(hasRival ? 1 : 2, runs.get());
     }
 
     @Test
@@ -225,91 +138,16 @@ class CheckedVersionsTest extends Scenes {
     }
 
     @Test
-    void anEntityWithoutAVersionIsRefusedIfBothItsRowAndItsLoadedElementsHaveChanged() {
-        assertRefused(() -> ledger.inTransaction(() -> {
-            ledger.fetch(Cart.class, id, "p.amount > 0");
-            rival("UPDATE cart SET amount = 5 WHERE id = #");
-            rival("INSERT INTO part (cart, amount) VALUES (#, 4)");
-            lock();
-        }));
-    }
-
-    @ParameterizedTest
-    @ValueSource(strings = {"read", "change", "delete", "change before a query", "change after a refresh"})
-    void anEntityWithoutAVersionKeepsItsValuesAndCannotBeWritten(String use) {
-        Runnable request = () -> ledger.inTransaction(() -> {
-            Wallet wallet = entities.find(Wallet.class, id);
-            rival("UPDATE wallet SET amount = 5 WHERE id = #");
-            lock(FOR_DEPOSITS);
-            assertEquals(1, wallet.amount);
-            if (use.endsWith("refresh")) lock("wallet:" + id, Option.refresh(Wallet.class));
-            if (use.startsWith("change")) wallet.add(1);
-            if (use.equals("delete")) entities.remove(wallet);
-            if (use.endsWith("query")) {
-                assertThrows(OptimisticLockException.class, entities.createQuery("FROM Wallet")::getResultList);
-            }
-        });
-        if (use.equals("read") || use.endsWith("refresh")) request.run();
-        else if (use.endsWith("query")) assertThrows(RuntimeException.class, request::run);
-        else assertRefused(request);
-        assertEquals(use.endsWith("refresh") ? 6 : 5, ledger.amount("wallet", id));
-    }
-
-    @ParameterizedTest
-    @ValueSource(booleans = {false, true})
-    void optimisticLockingWithoutAVersionKeepsItsCheck(boolean namesAClass) {
+    void optimisticLockingWithoutAVersionKeepsItsCheck() {
         rival("INSERT INTO voucher (id, amount) VALUES (#, 1)");
         assertRefused(() -> ledger.inTransaction(() -> {
             Voucher voucher = entities.find(Voucher.class, id);
             rival("UPDATE voucher SET amount = 0 WHERE id = #");
-            lock(namesAClass ? FOR_DEPOSITS : Option.refresh());
+            lock();
             ledger.pay(id, 1);
             voucher.amount = 0;
         }));
         assertEquals(0, ledger.amount("paid", id));
-    }
-
-    @ParameterizedTest
-    @ValueSource(strings = {"read", "change", "remove", "change a named one", "change a hidden one"})
-    void anEntityWhoseRowIsDeletedCannotBeWritten(String use) {
-        rival("INSERT INTO coupon (id, amount, gone) VALUES (#, 1, false)");
-        Runnable request = () -> ledger.inTransaction(() -> {
-            Coupon coupon = entities.find(Coupon.class, id);
-            rival((use.contains("hidden") ? "UPDATE coupon SET gone = true" : "DELETE FROM coupon") + " WHERE id = #");
-            lock(use.contains("named") ? Option.refresh(Coupon.class) : FOR_DEPOSITS);
-            ledger.pay(id, 1);
-            if (use.startsWith("change")) coupon.amount = 0;
-            if (use.equals("remove")) entities.remove(coupon);
-        });
-        if (use.equals("read")) request.run();
-        else assertRefused(request);
-        assertEquals(use.equals("read") ? 1 : 0, ledger.amount("paid", id));
-    }
-
-    @Test
-    void aNamedEntityThatARivalHasHiddenIsGone() {
-        rival("INSERT INTO coupon (id, amount, gone) VALUES (#, 1, false)");
-        rival("INSERT INTO voucher (id, amount) VALUES (#, 1)");
-        ledger.inTransaction(() -> {
-            entities.find(Coupon.class, id);
-            entities.find(Voucher.class, id);
-            rival("UPDATE coupon SET gone = true WHERE id = #");
-            rival("UPDATE voucher SET closed = 1 WHERE id = #");
-            lock(Option.refresh(Coupon.class, Voucher.class));
-            assertNull(entities.find(Coupon.class, id));
-            assertNull(entities.find(Voucher.class, id));
-        });
-    }
-
-    @Test
-    void anEntityThatStillRefersToADetachedOneIsRefused() {
-        rival("INSERT INTO loan (id, paid) VALUES (#, 0)");
-        rival("INSERT INTO payout (id, loan_id) VALUES (#, #)");
-        assertRefused(() -> ledger.inTransaction(() -> {
-            entities.find(Loan.class, id);
-            rival("DELETE FROM payout WHERE id = #");
-            lock(Option.refresh(Rarities.Payout.class));
-        }));
     }
 
     /** The database will have another value for each attribute but the id and the amount. */
@@ -328,32 +166,34 @@ class CheckedVersionsTest extends Scenes {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"named", "changed before the lock", "no class"})
-    void whatTheDatabaseMakesOfTheRequestsOwnWritesIsNoRival(String variant) {
+    @ValueSource(booleans = {false, true})
+    void whatTheDatabaseMakesOfTheRequestsOwnWritesIsNoRival(boolean isChangedBefore) {
         ledger.inView(() -> {
             Shipment shipment = ledger.transaction.execute(status -> persistShipment());
             ledger.inTransaction(() -> {
                 ledger.fetch(Deposit.class, id, "p.amount > 0");
-                if (variant.startsWith("changed")) shipment.amount++;
-                lock(variant.equals("no class") ? Option.refresh() : FOR_DEPOSITS);
+                if (isChangedBefore) shipment.amount++;
+                lock();
                 shipment.amount++;
             });
         });
-        assertEquals(variant.startsWith("changed") ? 2 : 1, ledger.amount("shipment", id));
+        assertEquals(isChangedBefore ? 2 : 1, ledger.amount("shipment", id));
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"fee = 1.02", "toll = 1.02", "touched = '2029-01-01'"})
     void aRivalIsNoticedBesideSuchWrites(String change) {
-        assertRefused(() -> ledger.inView(() -> {
+        assertThrows(HoldfastException.Retry.class, () -> ledger.inView(() -> {
             Shipment shipment = ledger.transaction.execute(status -> persistShipment());
+            shipment.fee = shipment.address.toll = BigDecimal.TEN;
+            shipment.touched = null;
             rival("UPDATE shipment SET " + change + " WHERE id = #");
             ledger.locks.transactionLock("account:" + id, () -> shipment.amount++);
         }));
     }
 
     @Test
-    void aNamedEntityKeepsTheObjectsWhoseValuesItsColumnsHaveRounded() {
+    void anEntityKeepsTheObjectsWhoseValuesItsColumnsHaveRounded() {
         rival("INSERT INTO shipment (id, amount, city) VALUES (#, 1, 'Rome')");
         ledger.inTransaction(() -> {
             Shipment shipment = entities.find(Shipment.class, id);
@@ -363,7 +203,7 @@ class CheckedVersionsTest extends Scenes {
             List<Address> stops = shipment.stops;
             assertEquals(0, stops.size());
             stops.add(stop);
-            lock(Option.refresh(Shipment.class));
+            lock();
             assertSame(address, shipment.address);
             assertSame(stops, shipment.stops);
         });
@@ -377,21 +217,21 @@ class CheckedVersionsTest extends Scenes {
         assertThatThrownBy(() -> ledger.inTransaction(() -> {
                     Address stop = entities.find(Shipment.class, id).stops.get(0);
                     rival(insert);
-                    lock(Option.refresh(Shipment.class));
+                    lock();
                     stop.city = "Bern";
                 }))
                 .hasMessageContainingAll("Shipment.stops", "call its getter again");
     }
 
     @Test
-    void aNamedChildBehindACascadeKeepsItsLazyCollection() {
+    void aChildBehindACascadeKeepsItsLazyCollection() {
         rival("INSERT INTO auction (id) VALUES (#)");
         rival("INSERT INTO bid (id, amount, auction_id) VALUES (#, 10, #), (-#, 20, #)");
         ledger.inTransaction(() -> {
             Auction auction = entities.find(Auction.class, id);
             List<String> notes = auction.bids.get(1).notes;
             rival("UPDATE bid SET amount = 99 WHERE id = #");
-            lock(Option.refresh(Auction.class, Rarities.Bid.class));
+            lock();
             assertEquals(99, auction.bids.get(0).amount);
             assertSame(notes, auction.bids.get(0).notes);
         });
@@ -437,25 +277,13 @@ class CheckedVersionsTest extends Scenes {
     }
 
     @Test
-    void aLockThatNamesNoClassWarnsOnceOfACollectionThatMayBeStale() {
-        for (int i = 0; i < 2; i++) {
-            ledger.inTransaction(() -> {
-                Cart cart = ledger.fetch(Cart.class, id, "p.amount < 10");
-                lock();
-                assertEquals(1, cart.parts.size());
-            });
-        }
-        assertThat(warningsWith("has kept")).singleElement().asString().contains("Cart.parts", "refresh");
-    }
-
-    @Test
-    void aNamedClassGetsNewElementsAndForgetsTheSizeOfACollectionThatIsNotLoaded() {
+    void anEntityGetsNewElementsAndForgetsTheSizeOfACollectionThatIsNotLoaded() {
         ledger.inTransaction(() -> {
             Wallet wallet = ledger.fetch(Wallet.class, id, "p.amount > 0");
             Deposit deposit = entities.find(Deposit.class, id);
             assertEquals(2, Hibernate.size(deposit.parts));
             rival("INSERT INTO part (wallet, deposit, amount) VALUES (#, #, 4)");
-            lock(Option.refresh(Model.Item.class));
+            lock();
             assertTrue(Hibernate.isInitialized(wallet.parts));
             assertEquals(List.of(3, 3), List.of(wallet.parts.size(), Hibernate.size(deposit.parts)));
         });
@@ -466,22 +294,10 @@ class CheckedVersionsTest extends Scenes {
         assertThatThrownBy(() -> ledger.inTransaction(() -> {
                     List<Part> parts = ledger.fetch(Wallet.class, id, "p.amount > 0").parts;
                     rival("INSERT INTO part (wallet, amount) VALUES (#, 4)");
-                    lock(Option.refresh(Wallet.class));
+                    lock();
                     parts.add(entities.find(Wallet.class, id).newPart());
                 }))
                 .hasMessageContainingAll("Wallet.parts", "call its getter again");
-    }
-
-    @ParameterizedTest
-    @ValueSource(strings = {"TRANSACTION_LOCK", "LOCKED", "AS_LOCK"})
-    void lockingANameAgainRefreshesTheClassesThatItAdds(String form) {
-        ledger.inTransaction(() -> {
-            Wallet wallet = ledger.fetch(Wallet.class, id, "p.amount > 0");
-            rival("INSERT INTO part (wallet, amount) VALUES (#, 4)");
-            if (form.equals("TRANSACTION_LOCK")) lock(Option.refresh(Purchase.class));
-            else bean(Refunds.class).forPurchases("account:" + id, () -> {});
-            under(form, () -> assertEquals(3, wallet.parts.size()));
-        });
     }
 
     @Test
@@ -500,7 +316,7 @@ class CheckedVersionsTest extends Scenes {
     @Test
     void neitherIsANewTransactionUnderTheSameLock() {
         String name = "account:" + id;
-        ledger.locks.locked(name, () -> {
+        ledger.namingLocks.locked(name, () -> {
             entities.find(Purchase.class, id);
             Deposit deposit = entities.find(Deposit.class, id);
             bean(Refunds.class).inNewTransaction(name, () -> {
@@ -529,22 +345,22 @@ class CheckedVersionsTest extends Scenes {
     }
 
     @Test
-    void namedEntitiesWithoutAVersionAreReadAgainWhateverHasChanged() {
+    void entitiesWithoutAVersionAreReadAgainWhateverHasChanged() {
         rival("INSERT INTO loan (id, paid) VALUES (#, 0)");
         rival("INSERT INTO stock (shelf, slot, units) VALUES (#, 1, 0)");
         rival("INSERT INTO part (loan, amount) VALUES (#, 2), (#, 30)");
         ledger.inTransaction(() -> {
-            entities.unwrap(Session.class).enableFilter("small");
+            entities.unwrap(Session.class).enableFilter("below").setParameter("most", 10);
             Loan loan = entities.find(Loan.class, id);
             Stock stock = entities.find(Stock.class, new Place(id, 1));
             assertEquals(1, loan.parts.size());
             rival("INSERT INTO payout (id, loan_id) VALUES (#, #)");
             rival("UPDATE stock SET units = 3 WHERE shelf = #");
-            lock(Option.refresh(Loan.class));
+            lock();
             assertNotNull(loan.payout);
-            assertEquals(0, stock.units);
+            assertEquals(3, stock.units);
             rival("UPDATE loan SET paid = 1 WHERE id = #");
-            lock("another:" + id, Option.refresh(Loan.class, Stock.class));
+            lock("another:" + id);
             assertEquals(List.of(1, 1, 3), List.of(loan.paid, loan.parts.size(), stock.units));
         });
     }
@@ -569,34 +385,165 @@ class CheckedVersionsTest extends Scenes {
         HoldfastException refusal = assertThrows(HoldfastException.class, request::run);
         assertEquals("HF_EINVALID", refusal.code());
         assertThat(refusal).hasMessageContaining("ledger.Ledger");
-        assertThatThrownBy(() -> bean(Store.class).once("job", grant -> "", FOR_DEPOSITS))
+        Option keep = Option.keep(Duration.ofHours(1));
+        assertThatThrownBy(() -> bean(Store.class).once("job", grant -> "", FOR_DEPOSITS, keep))
                 .hasMessageContaining("the option refresh");
     }
 
     @Test
-    void aSettingThatCannotTakeEffectStopsTheStart() {
-        ApplicationContextRunner application = new ApplicationContextRunner()
-                .withConfiguration(AutoConfigurations.of(HoldfastAutoConfiguration.class));
-        application
-                .withPropertyValues("holdfast.check-versions=Account")
-                .run(context -> assertThat(context).getFailure().hasStackTraceContaining("holdfast.check-versions"));
-        application
-                .withPropertyValues("holdfast.check-versions=true")
-                .withBean(EntityManagerFactory.class, () -> Mockito.mock(EntityManagerFactory.class))
-                .run(context -> assertThat(context).getFailure().hasStackTraceContaining("built by hand"));
+    void aFetchedCollectionCanBeUsedAfterTheCommit() {
+        Customer customer = ledger.transaction.execute(status -> {
+            Customer fetched = ledger.fetch(Customer.class, id, "p.amount > 0");
+            lock();
+            lock("another:" + id);
+            return fetched;
+        });
+        assertEquals(2, customer.parts.size());
     }
 
     @Test
-    void aPersistenceUnitWithAnotherValueThanTrueOrFalseIsRefused() {
-        try (Ledger other = new Ledger(List.of(), "spring.jpa.properties.holdfast.check-versions=Deposit")) {
-            assertThatThrownBy(() -> other.locks.transactionLock("account:1", () -> {}))
-                    .hasMessageContainingAll("true or false", "Deposit");
-        }
+    void aCollectionInAnEmbeddedValueStaysLoadedWhenItsRowChanges() {
+        rival("INSERT INTO customer_tags (customer_id, tags) VALUES (#, 'loyal')");
+        Customer customer = ledger.transaction.execute(status -> {
+            Customer found = entities.find(Customer.class, id);
+            assertEquals(1, found.notes.tags.size());
+            rival("UPDATE customer SET title = 'old' WHERE id = #");
+            lock();
+            return found;
+        });
+        assertEquals("old [loyal]", customer.notes.title + " " + customer.notes.tags);
+        assertEquals(1, ledger.rival.queryForList("SELECT 1 FROM customer_tags WHERE customer_id = " + id).size());
+    }
+
+    @Test
+    void aConvertedValueWithoutEqualsIsNoChange() {
+        ledger.inView(() -> {
+            entities.find(Customer.class, id);
+            ledger.locks.transactionLock("account:" + id, () -> ledger.pay(id, 1));
+        });
+        assertEquals(1, ledger.amount("paid", id));
+    }
+
+    @Test
+    void suchAValueDoesNotOverwriteItsRowButAChangeInPlaceIsSaved() {
+        ledger.inTransaction(() -> {
+            Customer customer = entities.find(Customer.class, id);
+            entities.find(Cart.class, id).add(1);
+            rival("UPDATE customer SET settings = 'de' WHERE id = #");
+            lock();
+            customer.settings.language += "-AT";
+            lock("another:" + id);
+            customer.settings.language += "!";
+        });
+        String query = "SELECT settings FROM customer WHERE id = " + id;
+        assertEquals("de-AT!", ledger.rival.queryForObject(query, String.class));
+        assertEquals(2, ledger.amount("cart", id));
+    }
+
+    @Test
+    void anEmbeddableAndAConvertedValueFromBeforeAReloadAreStillSaved() {
+        ledger.inTransaction(() -> {
+            Customer customer = entities.find(Customer.class, id);
+            Model.Notes notes = customer.notes;
+            Model.Settings settings = customer.settings;
+            rival("UPDATE customer SET amount = 5 WHERE id = #");
+            lock();
+            notes.title = "old";
+            notes.tags.add("loyal");
+            settings.language = "de";
+        });
+        String query = "SELECT CONCAT(amount, title, settings, tags) FROM customer, customer_tags "
+                + "WHERE customer_id = id AND id = ?";
+        assertEquals("5olddeloyal", ledger.rival.queryForObject(query, String.class, id));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"read", "change", "change and set"})
+    void aChangeToAValueThatARivalHasReplacedFailsTheCommit(String use) {
+        rival("INSERT INTO shipment (id, amount, city) VALUES (#, 1, 'Rome')");
+        Runnable request = () -> ledger.inTransaction(() -> {
+            Shipment shipment = entities.find(Shipment.class, id);
+            Address address = shipment.address;
+            rival("UPDATE shipment SET city = 'Oslo' WHERE id = #");
+            lock();
+            if (use.startsWith("change")) address.city = "Bern";
+            if (use.endsWith("set")) shipment.address = address;
+        });
+        if (use.equals("change")) assertThatThrownBy(request::run).hasMessageContainingAll("address", "its getter");
+        else request.run();
+        String city = ledger.rival.queryForObject("SELECT city FROM shipment WHERE id = ?", String.class, id);
+        assertEquals(use.endsWith("set") ? "Bern" : "Oslo", city);
+    }
+
+    @Test
+    void anEntityThatTheRequestHasHiddenStays() {
+        rival("INSERT INTO coupon (id, amount, gone) VALUES (#, 1, false)");
+        ledger.inView(() -> {
+            Coupon coupon = entities.find(Coupon.class, id);
+            ledger.inTransaction(() -> {
+                coupon.gone = true;
+                entities.flush();
+                lock();
+                coupon.amount++;
+            });
+            ledger.locks.transactionLock("account:" + id, () -> coupon.amount++);
+        });
+        assertEquals(3, ledger.amount("coupon", id));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"deleted", "deleted and named", "hidden"})
+    void aDeletedRowIsAConflict(String variant) {
+        rival("INSERT INTO coupon (id, amount, gone) VALUES (#, 1, false)");
+        assertRefused(() -> ledger.inTransaction(() -> {
+            entities.find(Coupon.class, id);
+            String sql = variant.equals("hidden") ? "UPDATE coupon SET gone = true" : "DELETE FROM coupon";
+            rival(sql + " WHERE id = #");
+            if (variant.endsWith("named")) lock(Option.refresh(Coupon.class));
+            else lock();
+        }));
+    }
+
+    @Test
+    void anOptimisticReadIsAConflictToo() {
+        assertRefused(() -> ledger.inTransaction(() -> {
+            entities.find(Purchase.class, id, LockModeType.OPTIMISTIC);
+            rivalChanges("purchase");
+            lock();
+        }));
+    }
+
+    @Test
+    void anOwnBulkUpdateWithoutAVersionIsRead() {
+        ledger.inTransaction(() -> {
+            Wallet wallet = entities.find(Wallet.class, id);
+            entities.createQuery("UPDATE Wallet SET amount = 5 WHERE id = " + id).executeUpdate();
+            lock();
+            assertEquals(5, wallet.amount);
+        });
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"", "spring.jpa.properties."})
+    void theRemovedSettingStopsTheStart(String prefix) {
+        assertThatThrownBy(() -> new Ledger(List.of(), prefix + "holdfast.check-versions=true").close())
+                .hasStackTraceContaining("holdfast.check-versions");
     }
 
     @Test
     void fiftyLocksCostAFewStatementsEach() {
-        assertThat(payFifty(false, Option.refresh(Wallet.class))).isLessThan(300);
-        assertThat(warningsWith("one of many")).isEmpty();
+        List<Long> ids = new ArrayList<>();
+        for (int i = 0; i < 50; i++) ids.add(ledger.newItems());
+        long statements = countStatements(() -> ledger.inTransaction(() -> {
+            entities.createQuery("FROM Purchase p JOIN FETCH p.parts WHERE p.id IN :ids", Purchase.class)
+                    .setParameter("ids", ids)
+                    .getResultList();
+            for (long each : ids) {
+                lock("account:" + each);
+                entities.find(Wallet.class, each).add(1);
+            }
+        }));
+        ids.forEach(each -> assertEquals(2, ledger.amount("wallet", each)));
+        assertThat(statements).isLessThan(350);
     }
 }
