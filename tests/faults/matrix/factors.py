@@ -144,6 +144,7 @@ URL_OPTIONS = (
     Factor("prefix", switch("prefix=app:"), REDIS),
     Factor("fence", FENCES, REDIS[:3]),
     Factor("fence", {"no": "", "majority": "fence=majority", "kept": "fence=majority&fence-keep=1h"}, ("redlock",)),
+    Factor("accept-unsafe", switch("accept-unsafe=yes"), REDIS),
     Factor("fair-wait", switch("fair-wait=10s"), REDIS[:3]),
     Factor("client-name", switch("client-name=matrix"), REDIS),
     Factor("db", switch("db=2"), ("redis", "redis-sentinel", "redlock")),
