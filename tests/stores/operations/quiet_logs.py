@@ -109,7 +109,7 @@ def use_marks():
                  "jobs job", "jobs --forget job", "break --yes work"):
         holdfast(line)
     holdfast("once --keep 1d --tries 1 failure false", 1)
-    holdfast("wait -w 1.5 work", BUSY)
+    holdfast("wait -w 1.5 undone", BUSY)
     holdfast("run --queue 1 queue true")
 
 
