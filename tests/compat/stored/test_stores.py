@@ -16,7 +16,7 @@ KIND = urlsplit(URL).scheme
 RECORDINGS = [(each, name) for name in STORES if name.split("-")[0] == KIND for each in releases() if has(each, name)]
 DAY_MS, MINUTES_MS = 86_400_000, 900_000
 NOW_MS = (MOMENT + 120) * 1000
-BUSY, MISMATCH, SUPERSEDED, LOST, GIVEN_UP = 75, 65, 77, 79, 80
+USAGE, BUSY, MISMATCH, SUPERSEDED, LOST, GIVEN_UP = 64, 75, 65, 77, 79, 80
 
 
 def command(url):
@@ -119,6 +119,8 @@ def check_cron(old):
     assert_has(job, every="30 3 * * 1-5", state="done", last_success_period=period, overdue=False)
     assert_has(run, period=period, state="done", exit_code=0)
     old.holdfast("once", "-w", "60", "--every", "30 3 * * 1-5", "--zone", "Europe/Berlin", "invoices", "false")
+    old.holdfast("once", "-w", "60", "--every", "30 3 * * 1-5", "--zone", "default:UTC", "invoices", "true", code=USAGE)
+    old.holdfast("once", "-w", "60", "--every", "0 14 * * 1-5", "--zone", "Europe/Berlin", "invoices", "false")  # moved
 
 
 CHECKS = {
