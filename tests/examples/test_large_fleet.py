@@ -4,7 +4,7 @@ from urllib.parse import urlsplit
 
 import pytest
 from harness import happens, server
-from pages import cron_command, replaced
+from pages import line_with, replaced
 from sandbox import TIMEOUT
 
 HOSTS = 120
@@ -31,7 +31,7 @@ def connections(fleet):
 
 def test_the_application_can_log_in_while_the_job_runs(fleet):
     # All hosts share this machine's processors with the server.
-    job = replaced(cron_command("0 3 * * *  holdfast once"), " once ", " once --server-timeout 20s ")
+    job = replaced(line_with("jobs.md", "--queue 2"), " once ", " once --server-timeout 20s ")
     fleet.begin("first", job)
     for host in range(1, HOSTS):
         fleet.call(str(host), job)

@@ -31,7 +31,7 @@ def test_a_waiter_takes_over_and_a_success_is_final(fleet, scheduler):
 
 
 def test_only_two_hosts_wait(fleet):
-    job, name = cron_command("--queue 2"), "nightly/report"
+    job, name = line_with("jobs.md", "--queue 2"), "nightly/report"
     fleet.begin("a", job)
     for host in "bcde":
         fleet.call(host, job)
