@@ -319,22 +319,24 @@ typedef struct hf_options {
     const char *note;        /* shown to clients that find the name busy; NULL: the client's note */
     hf_lost_fn *lost;        /* may be NULL */
     void       *lost_arg;
+    int64_t     derived; /* 1: the name may contain HF_RESERVED; only for Holdfast's own clients */
 } hf_options;
 
 #define HF_OPTIONS(...) HF_MAKE_OPTIONS_(hf_options, __VA_ARGS__)
 #define HF_OPTIONS_INIT                                                                                                \
     {                                                                                                                  \
-        sizeof(hf_options), false, 0, 0, 0, 0, 0, 0, NULL, NULL, NULL                                                  \
+        sizeof(hf_options), false, 0, 0, 0, 0, 0, 0, NULL, NULL, NULL, 0                                               \
     }
 
 #define HF_LEASE_MIN_MS INT64_C(100)
 #define HF_LEASE_MAX_MS INT64_C(31622400000) /* 366 days */
 #define HF_NAME_MAX 1024                     /* bytes of a name */
+#define HF_RESERVED "#holdfast-"             /* is in the names that Holdfast derives from yours */
 #define HF_LIMIT_MAX INT64_C(2147483647)     /* permits of a semaphore */
 
 /*
- * These create a handle and send no request. A name is 1 to 1,024 bytes, any but NUL; it is compared byte by byte
- * on every store. `options` may be NULL: all defaults. The handle keeps copies of name and note.
+ * These create a handle and send no request. A name is 1 to 1,024 bytes, any but NUL, without HF_RESERVED. It is
+ * compared byte by byte on every store. `options` may be NULL: all defaults. The handle keeps copies of name and note.
  *
  * hf_mutex       one holder.
  * hf_reader      the read lock of a name, which has many readers or one writer.

@@ -82,6 +82,9 @@ func digestsOf(names []string) (digests []string, err error) {
 	if err := checkNames(names); err != nil {
 		return nil, err
 	}
+	if err := checkUnreserved(names...); err != nil {
+		return nil, err
+	}
 	for _, name := range names {
 		sum := sha256.Sum256([]byte(name))
 		digests = append(digests, hex.EncodeToString(sum[:16]))

@@ -2,12 +2,16 @@
 
 package holdfast
 
-import "fmt"
+import (
+	"fmt"
+	"strings"
+)
 
 const (
 	nameMax  = 1024
 	namesMax = 1000 // of a store's lock
 	keyMax   = 2048
+	reserved = "#holdfast-" // is in the names that Holdfast derives
 )
 
 // checkStoreNames is checkNames for one request to the agent.
@@ -31,6 +35,17 @@ func checkNames(names []string) error {
 func checkKey(key string) error {
 	if len(key) == 0 || len(key) > keyMax {
 		return fail("HF_EINVALID", "a key must have 1 to %d bytes, but this one has %d", keyMax, len(key))
+	}
+	return checkUnreserved(key)
+}
+
+// checkUnreserved is for what goes to the database. The agent checks the names of a store's locks.
+func checkUnreserved(names ...string) error {
+	for _, name := range names {
+		if strings.Contains(name, reserved) {
+			return fail("HF_EINVALID", "%s contains %q, which is reserved for Holdfast's own names; choose another",
+				quote(name), reserved)
+		}
 	}
 	return nil
 }

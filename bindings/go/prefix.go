@@ -30,7 +30,7 @@ func prefixOf(name string) string {
 	if at := strings.IndexAny(name[leading:], separators); at >= 0 {
 		name = name[:leading+at]
 	}
-	if at := strings.Index(name, "#holdfast-"); at > 0 {
+	if at := strings.Index(name, reserved); at > 0 {
 		name = name[:at]
 	}
 	if len(name) <= prefixMax {

@@ -16,7 +16,8 @@ void full_result_mark_whole(hf_client *client, const char *name, int64_t pid, in
 
     companion_name(name, COMPANION_WHOLE, pid, companion);
     keep_ms = MIN(MIN(keep_ms, HF_LEASE_MAX_MS) + MARGIN_MS, HF_LEASE_MAX_MS);
-    if (hf_once(&lock, client, companion, HF_ONCE_OPTIONS(.keep_ms = keep_ms), NULL, NULL) == HF_OK &&
+    if (hf_once(&lock, client, companion, HF_ONCE_OPTIONS(.keep_ms = keep_ms), HF_OPTIONS(.derived = 1), NULL) ==
+            HF_OK &&
         hf_acquire(lock, HF_NOWAIT, NULL, NULL) == HF_OK)
         hf_complete(lock, NULL, 0, NULL);
     hf_free(lock);

@@ -38,7 +38,8 @@ void leftovers_post(struct leftovers_notice *notice, hf_client *client, const ch
     snprintf(notice->text, sizeof(notice->text), "%s", text);
     gethostname(self.host, sizeof(self.host) - 1);
     name_for(name, is_sole, &self, companion);
-    if (hf_mutex(&notice->lock, client, companion, HF_OPTIONS(.owner = HF_OWNER_HANDLE, .note = text), NULL) == HF_OK)
+    if (hf_mutex(&notice->lock, client, companion, HF_OPTIONS(.owner = HF_OWNER_HANDLE, .note = text, .derived = 1),
+                 NULL) == HF_OK)
         hf_acquire_start(notice->lock, HF_FOREVER, ignore_outcome, NULL);
 }
 

@@ -55,6 +55,7 @@ static const struct member {
     {"maxHold", TIME, ACQUIRES, AT(lock.max_hold_ms)},
     {"minHold", TIME, ACQUIRES, AT(lock.min_hold_ms)},
     {"note", TEXT, ACQUIRES, AT(lock.note)},
+    {"derived", COUNT, OF(OP_MUTEX), AT(lock.derived)},
     {"limit", COUNT, OF(OP_SEMAPHORE), AT(limit), true},
     {"weight", COUNT, OF(OP_SEMAPHORE), AT(lock.weight)},
     {"keep", TIME, OF(OP_ONCE), AT(once.keep_ms)},

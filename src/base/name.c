@@ -18,6 +18,17 @@ int hf__name_check(const char *name, size_t len, hf_error *err)
     return HF_OK;
 }
 
+int hf__name_check_reserved(const char *name, size_t len, hf_error *err)
+{
+    char shown[HF_SHOWN_NAME];
+
+    if (memmem(name, len, HF_RESERVED, strlen(HF_RESERVED)) == NULL)
+        return HF_OK;
+    return hf__fail(err, HF_EINVALID,
+                    "\"%s\" contains \"" HF_RESERVED "\", which is reserved for Holdfast's own names; choose another",
+                    hf__name_show(name, len, shown, sizeof shown));
+}
+
 int hf__name_compare(const char *a, size_t a_len, const char *b, size_t b_len)
 {
     int order = memcmp(a, b, a_len < b_len ? a_len : b_len);

@@ -7,14 +7,13 @@
 #include "base/unicode.h"
 
 #define SEPARATORS "/:"
-#define DERIVED "#holdfast-"
 #define OTHER "(other)"
 #define OPEN_ROWS (HF_PREFIXES_MAX / 2)
 #define LONG_WAIT_US 1000000
 
 static size_t prefix_len(const char *name)
 {
-    const char *derived = strstr(name, DERIVED);
+    const char *derived = strstr(name, HF_RESERVED);
     size_t      len = strspn(name, SEPARATORS);
 
     len += strcspn(name + len, SEPARATORS);

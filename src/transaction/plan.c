@@ -20,6 +20,8 @@ static const char *mistake_in_options(const hf_tx_options *options)
         return "`request`, `keep_ms` and `every` need a key";
     if (options->key != NULL && (options->key[0] == '\0' || strlen(options->key) > HF_KEY_MAX))
         return "a key must have 1 to 2048 bytes";
+    if (options->key != NULL && strstr(options->key, HF_RESERVED) != NULL)
+        return "the key contains \"" HF_RESERVED "\", which is reserved for Holdfast's own names; choose another";
     if (options->request == NULL && options->request_len > 0)
         return "the request is NULL, but request_len is not 0";
     if (options->keep_ms != 0 && (options->keep_ms < KEEP_MIN_MS || options->keep_ms > KEEP_MAX_MS))

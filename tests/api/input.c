@@ -193,6 +193,8 @@ static void bad_names_are_refused(void **state)
     name_fails(client, long_name, SIZE_MAX);
     name_fails(client, "a\0b", 3);
     name_fails(client, "\0", 1);
+    name_fails(client, "#holdfast-job:report", 0);
+    name_fails(client, "gpus#holdfast-permit-0", 0);
     name_fails(client, "ab\0", 3);
     assert_status(HF_EINVALID, hf_break(client, "", NULL, NULL, NULL));
     assert_status(HF_EINVALID, hf_break(client, long_name, NULL, NULL, NULL));

@@ -9,6 +9,7 @@ import time
 
 import pytest
 
+from agent import Agent
 from conftest import AWAIT_GO, SHORT_LEASE, TODAY, until
 
 
@@ -84,7 +85,7 @@ def test_an_expected_job_that_never_starts_is_missed(box):
 
 
 def test_a_history_that_cannot_be_written_fails_no_job(box):
-    box.hold(f"#holdfast-job.01:{box.name}")
+    assert Agent(box).call("mutex", names=[f"#holdfast-job.01:{box.name}"], derived=1)["status"] == "HF_OK"
     done = box.run("once", *TODAY, box.name, "true")
     assert (done.code, done.err, state(box)) == (0, b"", ("done", 0))
 

@@ -7,6 +7,7 @@ import pty
 import signal
 
 import pytest
+from agent import Agent
 from conftest import AWAIT_GO, ONCE, TODAY, until
 
 PRINT = ("printenv", "HOLDFAST_PERIOD")
@@ -57,7 +58,7 @@ def test_a_force_that_cannot_run_forgets_nothing(box):
 
 
 def test_a_record_that_cannot_be_written_is_reported(box):
-    box.hold(f"#holdfast-job:{box.name}")
+    assert Agent(box).call("mutex", names=[f"#holdfast-job:{box.name}"], derived=1)["status"] == "HF_OK"
     done = box.run("once", "--every=hour", "-q", box.name, "true")
     assert done.code == 0 and b"could not be recorded" in done.err
 

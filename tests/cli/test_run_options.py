@@ -5,6 +5,7 @@ import signal
 
 import pytest
 
+from agent import Agent
 from conftest import AWAIT_GO, HOLDFAST, SHORT_LEASE, until
 
 LOG_END = ("--on-end", 'echo "$HOLDFAST_NAME $HOLDFAST_LOST" >>ends')
@@ -59,12 +60,26 @@ def test_the_loss_of_a_number_ends_the_command(sandbox):
 
 
 def test_a_command_does_not_start_without_its_number(sandbox):
-    sandbox.hold("n#holdfast-permit-0", script=AWAIT_GO)
+    agent = Agent(sandbox)
+    number = agent.call("mutex", names=["n#holdfast-permit-0"], derived=1)["id"]
     assert sandbox.code("run", "-n", "--permits", "1", "n", "true") == 75
     waiter = sandbox.start("run", "--permits", "1", "n", "test", "-e", "go")
     until(lambda: sandbox.claims("n"), "the permit is granted")
     sandbox.touch("go")
+    agent.call("release", of=number)
     assert sandbox.wait(waiter) == 0
+
+
+def test_a_reserved_name_can_be_examined_but_not_taken(sandbox):
+    name = "n#holdfast-mine"
+    for words in ("run", name, "true"), ("once", "--keep=1d", name, "true"), ("lock", "--lease=1m", name):
+        done = sandbox.run(*words)
+        assert done.code == 64 and b"reserved" in done.err, done.err
+    agent = Agent(sandbox)
+    assert agent.call("mutex", names=[name])["status"] == "HF_EINVALID"
+    assert agent.call("mutex", names=[name], derived=1)["status"] == "HF_OK"
+    assert name.encode() in sandbox.run("ls").out and sandbox.claims(name)
+    assert sandbox.code("break", "--yes", name) == 0 and not sandbox.claims(name)
 
 
 def test_a_place_in_the_queue_is_held_only_while_waiting(sandbox):

@@ -151,7 +151,7 @@ void must_release(hf_lock *lock)
 int forget_mark(hf_client *client, const char *name, hf_error *err)
 {
     hf_lock *once = NULL;
-    int      status = hf_once(&once, client, name, HF_ONCE_OPTIONS(.keep_ms = 60000), NULL, err);
+    int      status = hf_once(&once, client, name, HF_ONCE_OPTIONS(.keep_ms = 60000), HF_OPTIONS(.derived = 1), err);
 
     if (status == HF_OK)
         status = hf_forget(once, 20000, err);

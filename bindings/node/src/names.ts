@@ -10,14 +10,24 @@ const SHOWN_MAX = 100;
 
 /** Takes one name or an array, and gives a copy. */
 export function checkNames(given: unknown): string[] {
+  return listOf(given).map(checkUnreserved);
+}
+
+/** The same for one request to the agent, which knows where a reserved name is allowed. */
+export function checkStoreNames(given: unknown): string[] {
+  const names = listOf(given);
+  if (names.length <= NAMES_MAX) return names;
+  throw new HoldfastError('HF_EINVALID', `a lock has at most ${NAMES_MAX} names, but this one has ${names.length}`);
+}
+
+function listOf(given: unknown): string[] {
   return (Array.isArray(given) ? Array.from(given) : [given]).map(checkName);
 }
 
-/** The same for one request to the agent. */
-export function checkStoreNames(given: unknown): string[] {
-  const names = checkNames(given);
-  if (names.length <= NAMES_MAX) return names;
-  throw new HoldfastError('HF_EINVALID', `a lock has at most ${NAMES_MAX} names, but this one has ${names.length}`);
+function checkUnreserved(name: string): string {
+  if (!name.includes('#holdfast-')) return name;
+  const rule = "which is reserved for Holdfast's own names";
+  throw new HoldfastError('HF_EINVALID', `${quote(name)} contains "#holdfast-", ${rule}; choose another`);
 }
 
 function checkName(name: unknown): string {
@@ -38,6 +48,7 @@ export function checkKey(key: string): void {
     throw new HoldfastError('HF_EINVALID', `the key has ${length} bytes; pass one of 1 to ${KEY_MAX} bytes in UTF-8`);
   }
   checkText('key', key);
+  checkUnreserved(key);
 }
 
 /** UTF-8 would give all lone surrogates the same bytes. */

@@ -20,7 +20,7 @@ test('each kind excludes what it should', async () => {
 });
 
 test('bad arguments are refused', async () => {
-  for (const name of ['', 'a\0b', '\ud800', 'x'.repeat(2e6), undefined, 7]) {
+  for (const name of ['', 'a#holdfast-queue-0', 'a\0b', '\ud800', 'x'.repeat(2e6), undefined, 7]) {
     await rejects(store.lock(name), 'HF_EINVALID');
   }
   for (const options of [{ timeout: 1 }, { wait: NaN }, { wait: '1s' }]) {

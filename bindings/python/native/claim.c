@@ -30,14 +30,15 @@ typedef struct spec {
     const char *kind, *name, *note, *request, *every, *zone, *period;
     Py_ssize_t  request_len;
     long long   lease_ms, max_hold_ms, min_hold_ms, limit, weight, keep_ms, tries, offset_ms, begun_ms;
-    int         fair;
+    int         fair, derived;
 } spec;
 
 static int create_handle(hf_lock **lock, hf_client *client, const spec *s, hf_error *err)
 {
     const hf_options *options =
         HF_OPTIONS(.owner = HF_OWNER_HANDLE, .fair = s->fair, .lease_ms = s->lease_ms, .max_hold_ms = s->max_hold_ms,
-                   .min_hold_ms = s->min_hold_ms, .weight = s->weight, .note = s->note, .lost = loss_callback);
+                   .min_hold_ms = s->min_hold_ms, .weight = s->weight, .note = s->note, .lost = loss_callback,
+                   .derived = s->derived);
     const hf_once_options *once =
         HF_ONCE_OPTIONS(.keep_ms = s->keep_ms, .tries = s->tries, .request = s->request,
                         .request_len = (size_t)s->request_len, .every = s->every, .zone = s->zone,
@@ -78,10 +79,10 @@ static PyObject *claim_new(PyTypeObject *type, PyObject *args, PyObject *Py_UNUS
     hf_error err;
     int      status;
 
-    if (!PyArg_ParseTuple(args, "O!(sypLLLzLLLLz#zzLLz):lock", client_type, &client, &s.kind, &s.name, &s.fair,
+    if (!PyArg_ParseTuple(args, "O!(sypLLLzLLLLz#zzLLzp):lock", client_type, &client, &s.kind, &s.name, &s.fair,
                           &s.lease_ms, &s.max_hold_ms, &s.min_hold_ms, &s.note, &s.limit, &s.weight, &s.keep_ms,
-                          &s.tries, &s.request, &s.request_len, &s.every, &s.zone, &s.offset_ms, &s.begun_ms,
-                          &s.period))
+                          &s.tries, &s.request, &s.request_len, &s.every, &s.zone, &s.offset_ms, &s.begun_ms, &s.period,
+                          &s.derived))
         return NULL;
     if ((status = connection_enter(&client->conn)) != HF_OK)
         return status_result(status, NULL);

@@ -126,7 +126,7 @@ def test_a_call_outside_a_transaction_is_refused(bank, name):
 
 @only("sqlite3-plain")
 def test_wrong_arguments(bank):
-    for names in [], [""], ["a", "x" * 1025], ["a\0"]:
+    for names in [], [""], ["a", "x" * 1025], ["a\0"], ["#holdfast-digests:a"]:
         with pytest.raises(holdfast.InvalidArgument):
             holdfast.lock_in(bank.db, *names)
     for name, options in (["a"], {}), (7, {}), ("a", {"refresh": [bank]}), ("a", {"connect": 1}):

@@ -11,6 +11,7 @@ from zoneinfo import ZoneInfo
 import pytest
 
 import holdfast
+from holdfast._options import Spec
 from support import BUILD, PATIENCE, in_loop, until, until_async, waiting
 
 
@@ -169,7 +170,8 @@ def test_a_named_period_is_made_up_once(store, name, caplog):
 
 
 def test_closing_waits_for_a_record_that_was_blocked(url, store, name):
-    blocker = store.lock(f"#holdfast-job:{name}")
+    record = Spec("mutex", f"#holdfast-job:{name}".encode(), derived=True)
+    blocker = holdfast.Lock([(store._connection, record)], wait_ms=0, on_lost=None, reentrant=False)
     blocker.acquire()
     with holdfast.Store(url) as one_shot, one_shot.once(name, every="day"):
         threading.Timer(2, blocker.release).start()

@@ -348,6 +348,8 @@ def test_wrong_arguments_are_refused_before_anything_is_sent():
         with pytest.raises(holdfast.InvalidArgument, match="1 to 2048 bytes") as refusal:
             holdfast.once_in(None, key)
         assert len(str(refusal.value)) < 200
+    with pytest.raises(holdfast.InvalidArgument, match="reserved"):
+        holdfast.once_in(None, "#holdfast-tenant-shop#order:1")
     with pytest.raises(holdfast.InvalidArgument, match="commit=False"):
         holdfast.once_in(None, "key", commit=False)
 

@@ -29,7 +29,7 @@ static void announce(struct long_wait *wait)
     for (size_t i = 0; i < wait->outer_count; i++)
         if (hf_mutex(&wait->companions[i], wait->client,
                      companion_name(wait->options->name, COMPANION_INSIDE, wait->outer[i].pid, name),
-                     HF_OPTIONS(.owner = HF_OWNER_HANDLE), NULL) == HF_OK)
+                     HF_OPTIONS(.owner = HF_OWNER_HANDLE, .derived = 1), NULL) == HF_OK)
             hf_acquire(wait->companions[i], HF_NOWAIT, NULL, NULL);
 }
 

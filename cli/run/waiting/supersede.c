@@ -208,7 +208,8 @@ int supersede_open_record(const struct run *run, hf_lock **record, hf_error *err
     supersede_warn_if_late(run, kept_ms);
     format_order(order, note);
     if (!seen.is_mark)
-        return hf_reader(record, run->client, seen.name, HF_OPTIONS(.note = note, .min_hold_ms = kept_ms), err);
+        return hf_reader(record, run->client, seen.name, HF_OPTIONS(.note = note, .min_hold_ms = kept_ms, .derived = 1),
+                         err);
     return hf_once(record, run->client, seen.name, HF_ONCE_OPTIONS(.keep_ms = kept_ms, .tries = seen.tries + 1),
-                   HF_OPTIONS(.note = note), err);
+                   HF_OPTIONS(.note = note, .derived = 1), err);
 }

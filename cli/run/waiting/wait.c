@@ -179,6 +179,7 @@ static int acquire_companion(struct wait *wait, hf_lock **companion, enum compan
         companion_options.lease_ms = options->lease_ms;
         companion_options.max_hold_ms = options->max_hold_ms;
     }
+    companion_options.derived = 1;
     companion_name(options->name, kind, number, name);
     int status = hf_mutex(&lock, wait->run->client, name, &companion_options, &wait->err);
     if (status == HF_OK)

@@ -46,7 +46,7 @@ static int64_t plain_lease_ms(const forget *f)
 static int take_plain(const forget *f, hf_lock **mutex, const char *name)
 {
     const hf_options *options = HF_OPTIONS(.owner = HF_OWNER_HANDLE, .note = f->once->note, .fair = f->once->fair,
-                                           .lease_ms = plain_lease_ms(f));
+                                           .lease_ms = plain_lease_ms(f), .derived = 1);
     int               status = hf_mutex(mutex, f->once->client, name, options, f->err);
 
     return status == HF_OK ? hf_acquire_stoppable(*mutex, wait_left_ms(f), f->stop, NULL, f->err) : status;
@@ -206,7 +206,8 @@ static bool forget_record(hf__series *s, const char *name)
     if (hf__series_mark(s, name).name_len == 0 ||
         !hf__series_run(s, &(hf_request){.verb = HF_VERB_BREAK, .name = name}))
         return false;
-    s->status = hf_once(&record, s->client, name, HF_ONCE_OPTIONS(.keep_ms = HF_LEASE_MIN_MS), NULL, &s->err);
+    s->status = hf_once(&record, s->client, name, HF_ONCE_OPTIONS(.keep_ms = HF_LEASE_MIN_MS), HF_OPTIONS(.derived = 1),
+                        &s->err);
     if (s->status == HF_OK)
         s->status = hf_forget(record, INT64_C(2) * HF_JOB_RECORD_LEASE_MS, &s->err);
     hf_free(record);

@@ -131,6 +131,7 @@ int hf__lock_new(hf_lock **lock, hf_client *client, const char *name, int kind, 
         return status;
     name_len = options.name_len != 0 || name == NULL ? options.name_len : strlen(name);
     if ((status = hf__name_check(name, name_len, err)) != HF_OK ||
+        (!options.derived && (status = hf__name_check_reserved(name, name_len, err)) != HF_OK) ||
         (status = check_options(&options, kind, err)) != HF_OK ||
         (status = check_store(client, kind, &options, err)) != HF_OK)
         return status;

@@ -61,6 +61,7 @@ static int lock_for_claim(hf_lock **lock, hf_client *client, const hf_claim *cla
         .lease_ms = claim->lease_ms,
         .weight = claim->kind == HF_KIND_SEMAPHORE ? claim->weight : 0,
         .note = claim->note,
+        .derived = 1, /* an earlier release may have granted any name */
     };
     int status = hf__lock_new(lock, client, claim->name, claim->kind, claim->mode, claim->limit, &options, err);
 

@@ -37,7 +37,7 @@ static int write_expected(const hf_lock *job, const hf__period *period, hf_error
     hf__job_note_format(note, period);
     status = hf_once(&record, job->client, hf__job_record_name(name, job->name, HF_JOB_AWAITED),
                      HF_ONCE_OPTIONS(.keep_ms = HF_LEASE_MIN_MS),
-                     HF_OPTIONS(.note = note, .lease_ms = HF_JOB_RECORD_LEASE_MS), err);
+                     HF_OPTIONS(.note = note, .lease_ms = HF_JOB_RECORD_LEASE_MS, .derived = 1), err);
     if (status != HF_OK)
         return status;
     record->terms = (hf_once_terms){.keep_ms = hf__job_record_keep_ms(period), .counted = true};

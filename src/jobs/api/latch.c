@@ -21,7 +21,7 @@ static int fail_memory(hf_error *err)
 }
 
 /* hf_once() checks the store, the period, and whether the longest name has room for it. The handle writes
- * no mark, so any keep_ms will do. */
+ * no mark, so any keep_ms and any name will do. */
 static int make_handle(hf_latch *latch, hf_client *client, const char *const names[], size_t count,
                        const hf_latch_options *options, hf_error *err)
 {
@@ -38,7 +38,7 @@ static int make_handle(hf_latch *latch, hf_client *client, const char *const nam
                                    .zone = options->zone, .offset_ms = options->offset_ms,
                                    .begun_ms = options->every != NULL ? options->begun_ms : 0,
                                    .period = options->period),
-                   NULL, err);
+                   HF_OPTIONS(.derived = 1), err);
 }
 
 static int compare_name(const void *name, const void *work)

@@ -12,8 +12,11 @@ int hf__names_check(const char *const names[], size_t count, hf_error *err)
 {
     int status = HF_OK;
 
-    for (size_t i = 0; i < count && status == HF_OK; i++)
-        status = hf__name_check(names[i], names[i] != NULL ? strlen(names[i]) : 0, err);
+    for (size_t i = 0; i < count && status == HF_OK; i++) {
+        size_t len = names[i] != NULL ? strlen(names[i]) : 0;
+        if ((status = hf__name_check(names[i], len, err)) == HF_OK)
+            status = hf__name_check_reserved(names[i], len, err);
+    }
     return status;
 }
 

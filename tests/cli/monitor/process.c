@@ -35,7 +35,7 @@ static hf_lock *take(hf_client *owner, const char *name)
 {
     hf_lock *lock;
 
-    assert_int_equal(hf_mutex(&lock, owner, name, HF_OPTIONS(.owner = HF_OWNER_HANDLE), NULL), HF_OK);
+    assert_int_equal(hf_mutex(&lock, owner, name, HF_OPTIONS(.owner = HF_OWNER_HANDLE, .derived = 1), NULL), HF_OK);
     assert_int_equal(hf_acquire(lock, 60000, NULL, NULL), HF_OK);
     return lock;
 }

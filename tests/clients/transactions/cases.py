@@ -109,6 +109,7 @@ CASES = {
     "nothing-to-guard": Case("PAY", "HF_EINVALID", None),
     "an-empty-name": Case("name= PAY", "HF_EINVALID", "HF_EINVALID"),
     "an-empty-key": Case("key= PAY", "HF_EINVALID", "HF_EINVALID"),
+    "a-reserved-key": Case("KEY#holdfast-sweep PAY", "HF_EINVALID", "HF_EINVALID"),
     "a-long-key": Case(f"KEY{'k' * 2048} PAY", "HF_EINVALID", "HF_EINVALID"),
     "a-request-without-a-key": Case("LOCK request=a PAY", "HF_EINVALID", None),
     "an-unknown-period": Case("KEY every=often PAY", "HF_EINVALID", None),

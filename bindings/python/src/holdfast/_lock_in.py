@@ -21,7 +21,7 @@ from ._guards.transactions.lock_in import Locking
 from ._guards.transactions.steps import Flow
 from ._guards.transactions.waits import limit_of
 from ._metrics.process import this_process
-from ._options import Name, Seconds, encode_name
+from ._options import Name, Seconds, encode_name, unreserved
 
 _NAME_MAX = 1024
 # What a with statement runs after its expression, up to Python 3.10, up to 3.13, and since then.
@@ -129,7 +129,7 @@ def _checked(name: Name) -> bytes:
         raise InvalidArgument(f"a lock needs a name of 1 to {_NAME_MAX} bytes, this one has {len(encoded)}")
     if b"\0" in encoded:
         raise InvalidArgument("a name may not contain a NUL byte")
-    return encoded
+    return unreserved(encoded)
 
 
 def _goes_to_with(frame: FrameType | None) -> bool:

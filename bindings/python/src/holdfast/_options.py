@@ -40,6 +40,7 @@ class Spec(NamedTuple):
     offset_ms: int = 0
     begun_ms: int = 0  # now_ms() at the start of a periodic job's call
     period: str | None = None
+    derived: bool = False  # the name is one of Holdfast's own
 
     def beside_database(self) -> Spec:
         """If the database keeps a mark for ever, the store's copy only spares duplicates a transaction."""
@@ -82,12 +83,21 @@ def encode_name(name: Name) -> bytes:
     raise TypeError(f"a lock's name must be str or bytes, not {type(name).__name__}")
 
 
+def unreserved(name: bytes) -> bytes:
+    if b"#holdfast-" in name:
+        raise InvalidArgument(
+            f'{decode_name(name)!r:.100} contains "#holdfast-", which is reserved for Holdfast\'s own names; '
+            "choose another"
+        )
+    return name
+
+
 def encode_key(key: Name) -> bytes:
     """Like encode_name(), for work that is done once. Two keys must never have the same bytes."""
     with suppress(UnicodeEncodeError):
         encoded = encode_name(key)
         if isinstance(key, bytes) or decode_name(encoded) == key:
-            return encoded
+            return unreserved(encoded)
     raise InvalidArgument(
         f"the key {key!r:.60} has a lone surrogate, which UTF-8 cannot hold; pass bytes or valid text"
     )

@@ -36,7 +36,7 @@ def companion_of(job: Spec, period: Period | None) -> Spec:
     """Return the job whose mark says that this process's result is whole. It outlasts the mark of the result."""
     rest_of_period_ms = -period[3] if period else 0
     keep_ms = min(max(job.keep_ms, rest_of_period_ms) + _MARGIN_MS, STORE_KEEP_MAX_MS)
-    return Spec("once", companion_name(job, period, os.getpid()), keep_ms=keep_ms)
+    return Spec("once", companion_name(job, period, os.getpid()), keep_ms=keep_ms, derived=True)
 
 
 def is_marked(connection: Connection, companion: bytes) -> bool:

@@ -93,7 +93,7 @@ func TestLockInLosesNoUpdateOfACrowd(t *testing.T) {
 func TestLockInRefusesMistakes(t *testing.T) {
 	forEachServer(t, func(t trial) {
 		tx := t.begin(t.judge, nil)
-		for _, names := range [][]string{nil, {""}, {"a", "\x00"}, {"\xff"}, {strings.Repeat("x", 1025)}} {
+		for _, names := range [][]string{nil, {""}, {"a", "\x00"}, {"\xff"}, {"#holdfast-a"}, {strings.Repeat("x", 1025)}} {
 			t.expect(holdfast.LockIn(ctx, t.server.adaptTx(tx), names, nil), holdfast.ErrInvalid)
 		}
 		t.expect(t.lock(tx, t.name, holdfast.Fair()), holdfast.ErrInvalid)

@@ -57,7 +57,7 @@ class LockInTest extends Bank {
             assertCode("HF_ETRANSACTION", () -> Jdbc.lockIn(db, id));
             assertCode("HF_EINVALID", () -> Jdbc.lockIn(db));
             assertCode("HF_EINVALID", () -> Jdbc.lockIn(db, names, Option.fair()));
-            for (String name : new String[] {null, "", "a\0b", "\ud800", "é".repeat(513)}) {
+            for (String name : new String[] {null, "", "#holdfast-a", "a\0b", "\ud800", "é".repeat(513)}) {
                 assertCode("HF_EINVALID", () -> Jdbc.lockIn(db, id, name));
             }
         }

@@ -455,7 +455,7 @@ for (const target of banks) {
   describe(`lockIn at ${target.url}`, () => {
     test('it refuses bad arguments, and a connection outside a transaction', async (t) => {
       const db = await connection(t, target);
-      for (const names of [[], '', ['a', 7], '\0', '\ud800', 'é'.repeat(513), undefined]) {
+      for (const names of [[], '', ['a', 7], '#holdfast-a', '\0', '\ud800', 'é'.repeat(513), undefined]) {
         await refused(lockIn(db, names as string), 'HF_EINVALID');
       }
       for (const options of ['b', Promise.resolve(), { wait: NaN }, { fair: true }, { takeOverThrough: db }]) {

@@ -51,6 +51,7 @@ final class LockIn {
 
     private static String digestOf(String name) {
         Names.check(name);
+        Names.checkUnreserved(name);
         return Mark.sha256(Utf8.encode(name)).substring(0, 32);
     }
 

@@ -24,6 +24,7 @@ record Mark(String key, String request, long keep) {
         if (!isKey(key)) {
             throw HoldfastException.of("HF_EINVALID", "a key needs 1 to 2,048 bytes in UTF-8, and no lone surrogate");
         }
+        Names.checkUnreserved(key);
         long keep = (Long) options.getOrDefault("keep", options.containsKey("every") ? STORE_KEEP_MAX : FOREVER);
         return new Mark(key, (String) options.getOrDefault(Option.REQUEST, ""), keep);
     }

@@ -11,6 +11,7 @@ final class Names {
     /** The most names of one call to the store. */
     static final int COUNT_MAX = 1000;
 
+    private static final String RESERVED = "#holdfast-";
     private static final int BYTES_MAX = 1024;
     private static final int LETTERS_SHOWN = 100;
     private static final int PREFIX_BYTES_MAX = 64;
@@ -25,6 +26,13 @@ final class Names {
         throw HoldfastException.of("HF_EINVALID", text + (name == null ? null : show(List.of(beginningOf(name)))));
     }
 
+    /** For what goes to the database. The agent checks the names of a store's locks. */
+    static void checkUnreserved(String name) {
+        if (!name.contains(RESERVED)) return;
+        String rule = " contains \"" + RESERVED + "\", which is reserved for Holdfast's own names; choose another";
+        throw HoldfastException.of("HF_EINVALID", show(List.of(beginningOf(name))) + rule);
+    }
+
     static String beginningOf(String text) {
         int[] letters = text.codePoints().limit(LETTERS_SHOWN).toArray();
         return new String(letters, 0, letters.length);
@@ -34,7 +42,7 @@ final class Names {
         boolean isLeading = true;
         int bytes = 0;
         int end = 0;
-        while (end < name.length() && !name.startsWith("#holdfast-", end)) {
+        while (end < name.length() && !name.startsWith(RESERVED, end)) {
             int letter = name.codePointAt(end);
             boolean isSeparator = letter == '/' || letter == ':';
             bytes += sizeInUtf8(letter);

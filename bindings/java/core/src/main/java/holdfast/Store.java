@@ -431,7 +431,8 @@ public final class Store implements AutoCloseable {
 
     /** Tries once for names that serve Holdfast itself, and that neither the metrics nor the log show. */
     Grant tryUncounted(String op, List<String> names) throws InterruptedException {
-        Map<String, Object> request = op.equals("once") ? Map.of("wait", 0L, "keep", 1000L) : Map.of("wait", 0L);
+        Map<String, Object> request =
+                op.equals("once") ? Map.of("wait", 0L, "keep", 1000L) : Map.of("wait", 0L, "derived", 1L);
         return await(new Acquisition(agents, op, names, request), names);
     }
 
