@@ -226,6 +226,15 @@ async def test_a_retry_drops_no_change_and_repeats_none(club, is_detached):
     assert club.rival("SELECT sum(team_id) FROM club_fee") == (4 if is_detached else 2)
 
 
+@scene
+async def test_a_retry_that_would_drop_a_change_is_refused(club):
+    member = await club.member()
+    await club.close()
+    member.seat.line = 5
+    with pytest.raises(holdfast.TransactionError, match="a retry would lose"):
+        await club.retry(lambda: club.db.add(member))
+
+
 # Versions and deleted rows
 
 

@@ -6,7 +6,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import nullcontext, suppress
 from typing import Any
-from weakref import WeakKeyDictionary
+from weakref import WeakKeyDictionary, WeakSet
 
 from sqlalchemy import event, inspect
 from sqlalchemy.exc import InvalidRequestError
@@ -186,6 +186,8 @@ def _note_added(session: Any, state: Any) -> None:
     values.keep_copies(state, state.unmodified - values.copies(state).keys())  # pickle has left them out
     if (transaction := session.get_transaction()) and transaction in _added:
         _added[transaction].add(state)
+        if conflicts.unsaved_columns(state).intersection(state.mapper.column_attrs.keys()):
+            values.brought_changes.setdefault(session, WeakSet()).add(state)
 
 
 def _check_added(_mapper: object, _connection: object, state: Any) -> None:

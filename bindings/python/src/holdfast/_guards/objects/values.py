@@ -6,17 +6,21 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Sequence
 from functools import lru_cache
 from typing import Any
+from weakref import WeakKeyDictionary, WeakSet
 
 from sqlalchemy import event, inspect, types
 from sqlalchemy.orm import Mapper
 from sqlalchemy.orm.attributes import set_committed_value
 
+from ..._errors import TransactionError
 from ..support.values import CONSTANTS, are_equal, copy_of
 from . import filters
 
 UNKNOWN = object()
 _COPIES = "_holdfast_copies"  # an attribute of an object's state
 _MUTABLE_TYPES = (types.Indexable, types.TypeDecorator, types.UserDefinedType)
+
+brought_changes: WeakKeyDictionary[Any, WeakSet[Any]] = WeakKeyDictionary()  # by session: states that were detached
 
 
 def listen() -> None:
@@ -78,9 +82,15 @@ class Snapshot:
             if getattr(named, "detached", False):
                 states += named, *(state for _, _, state, _ in named.mapper.cascade_iterator("save-update", named))
         self._objects = {state: _Saved(state) for state in states if state.has_identity and not state.expired}
+        self._earlier = set(brought_changes.get(session, ())).union(states)
 
     def restore(self, session: Any, for_work: bool) -> None:
         """Unless `for_work`, the session must stay idle, so the objects get no unsaved changes."""
+        for state in set(brought_changes.get(session, ())) - self._earlier if for_work else ():
+            raise TransactionError(
+                f"the failed try has added a detached {state.class_.__name__} with unsaved changes, which a retry "
+                "would lose; pass that object as refresh=[...], or change it after session.add()"
+            )
         restored = [(state, state.object) for state in self._objects if state.expired and state.session is session]
         for step in (_Saved.restore, _Saved.change_again) if for_work else (_Saved.restore,):
             for state, instance in restored:
