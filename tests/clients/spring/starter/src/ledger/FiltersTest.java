@@ -18,6 +18,7 @@ import ledger.Model.Customer;
 import ledger.Model.Item;
 import ledger.Model.Part;
 import ledger.Model.Wallet;
+import ledger.Rarities.Auction;
 import ledger.Rarities.Loan;
 import org.hibernate.Session;
 import org.hibernate.engine.spi.SessionFactoryImplementor;
@@ -139,6 +140,36 @@ class FiltersTest extends Scenes {
             rival("INSERT INTO part (cart, amount) VALUES (#, 4)");
             lock();
             assertEquals(filter.isEmpty() ? 3 : 2, cart.parts.size());
+        });
+    }
+
+    @Test
+    void aFilterOfANestedCollectionAlsoChoosesItsOwners() {
+        rival("INSERT INTO auction (id) VALUES (#)");
+        rival("INSERT INTO bid (id, amount, auction_id) VALUES (#, 10, #), (-#, 20, #)");
+        rival("INSERT INTO bid_marks (bid_id, marks) VALUES (#, 'a'), (#, 'b'), (-#, 'b')");
+        ledger.inTransaction(() -> {
+            String text = "FROM Auction a JOIN FETCH a.bids b JOIN FETCH b.marks m WHERE m = 'a' AND a.id = " + id;
+            Auction auction = entities.createQuery(text, Auction.class).getSingleResult();
+            lock();
+            assertThat(auction.bids).map(bid -> bid.amount + " " + bid.marks).containsExactly("10 [a]");
+            rival("INSERT INTO bid_marks (bid_id, marks) VALUES (-#, 'a')");
+            lock("another:" + id);
+            assertThat(auction.bids).map(bid -> bid.amount).containsExactly(20, 10);
+        });
+    }
+
+    @Test
+    void aCollectionOfAnEntityGraphIsWhole() {
+        ledger.inTransaction(() -> {
+            var graph = entities.createEntityGraph(Cart.class);
+            graph.addAttributeNodes("parts");
+            Cart cart = entities.createQuery("FROM Cart WHERE id = " + id, Cart.class)
+                    .setHint("jakarta.persistence.loadgraph", graph)
+                    .getSingleResult();
+            rival("INSERT INTO part (cart, amount) VALUES (#, 4)");
+            lock();
+            assertAmounts(cart.parts, 2, 4, 30);
         });
     }
 

@@ -24,6 +24,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.hibernate.annotations.Cache;
 import org.hibernate.annotations.CacheConcurrencyStrategy;
@@ -121,6 +122,7 @@ public final class Rarities {
         int amount;
         @ManyToOne Auction auction;
         @ElementCollection List<String> notes;
+        @ElementCollection Set<String> marks;
     }
 
     @Entity(name = "Payout")
