@@ -56,7 +56,7 @@ static void put_command_options(void)
         "                          the same, but only the daemon's master gets SIGNAL, not its workers or a shell\n"
         "      --forking           hold the lock for daemons too, and not only for COMMAND's background processes\n"
         "      --kill-leftovers    if COMMAND is killed or stopped, end the processes that it leaves after the grace,\n"
-        "                          instead of keeping the lock for them (default with 'once --every')\n"
+        "                          instead of keeping the lock for them (default for a periodic job)\n"
         "      --metrics-dir DIR   add this run's figures to a file in DIR, for the node exporter\n"
         "      --note TEXT         description shown to other clients (default: the name of COMMAND)\n");
 }
