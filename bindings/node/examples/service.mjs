@@ -15,7 +15,7 @@ const stopping = new AbortController();
 process.on('SIGTERM', () => stopping.abort());
 process.on('SIGINT', () => stopping.abort());
 
-const store = await open(process.env.HOLDFAST_STORE);
+const store = await open();
 
 try {
   await store.lead('mailer', sendMail, { signal: stopping.signal });

@@ -137,7 +137,7 @@ test('a timeout that may have stopped the work names the option wait', async () 
   const timingOut = (call, name, work) => {
     const timer = new AbortController();
     const timeOut = (grant) => [timer.abort(new DOMException('late', 'TimeoutError')), work(grant)][1];
-    return store[call](name, timeOut, { signal: timer.signal });
+    return store[call](name, timeOut, { signal: timer.signal, ...(call === 'once' && { keep: 60_000 }) });
   };
   const refusal = { name: 'TimeoutError', message: /pass the option wait/ };
   await assert.rejects(
@@ -155,7 +155,7 @@ test('a request may have any size', async () => {
   const body = 'x'.repeat(5e6);
   assert.equal(await store.once('hook', () => 1, { keep: 60_000, request: body }), 1);
   assert.equal(await store.once('hook', () => 2, { keep: 60_000, request: Buffer.from(body) }), 1);
-  await rejects(store.once('hook', assert.fail, { request: `${body}y` }, { keep: 60_000 }), 'HF_MISMATCH');
+  await rejects(store.once('hook', assert.fail, { keep: 60_000, request: `${body}y` }), 'HF_MISMATCH');
 });
 
 test('oversize names are refused before the store is asked, and only their beginning is quoted', async () => {
