@@ -42,9 +42,9 @@ test('once waits out an outage for its mark', async (t) => {
     setTimeout(proxy.mend, 5000);
     return 'first';
   };
-  assert.equal(await store.once(name, work, { keep: 60_000 }), 'first');
+  assert.equal(await store.once(name, work, { keep: 3_600_000 }), 'first');
   await store.shutdown({ timeout: PATIENCE });
-  assert.equal(await (await open(redis.href)).once(name, assert.fail, { keep: 60_000, wait: 0 }), 'first');
+  assert.equal(await (await open(redis.href)).once(name, assert.fail, { keep: 3_600_000, wait: 0 }), 'first');
 });
 
 test('a timeout on a dead store names the failure', async (t) => {
@@ -113,8 +113,8 @@ test('on etcd, an unattended lease is confirmed after a block', async () => {
   await until(() => grant.left > 0 || grant.signal.aborted);
   assert.equal(grant.signal.aborted, false);
   await grant.release();
-  await store.once(quiet, assert.fail, { keep: 60_000 });
-  assert.equal(await store.once(watchful, () => 'again', { keep: 60_000 }), 'again');
+  await store.once(quiet, assert.fail, { keep: 3_600_000 });
+  assert.equal(await store.once(watchful, () => 'again', { keep: 3_600_000 }), 'again');
 });
 
 test('a crowd of first calls and a leader wait for a lazy store that comes up late', async (t) => {

@@ -34,7 +34,8 @@ async function doJob(number: number, { signal }: Grant): Promise<void> {
 
 async function doJobs(): Promise<void> {
   for (let number = 1; ; number++) {
-    await store.once(`${prefix}-job-${number}`, (grant) => doJob(number, grant), { keep: 60_000, signal: interrupt });
+    const options = { keep: 3_600_000, signal: interrupt };
+    await store.once(`${prefix}-job-${number}`, (grant) => doJob(number, grant), options);
   }
 }
 

@@ -65,7 +65,7 @@ const commands: Record<string, (...words: string[]) => unknown> = {
   release: () => grant.release(),
   block: (ms) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, +ms),
   crowd: (name, callers, log) => Promise.all(Array.from({ length: +callers }, () => takeTurn(name, log))),
-  once: (name, request, result) => store.once(name, () => Buffer.from(result), { keep: 60_000, request }),
+  once: (name, request, result) => store.once(name, () => Buffer.from(result), { keep: 3_600_000, request }),
   connect,
   begin: () => query('BEGIN'),
   commit: () => query('COMMIT'),
