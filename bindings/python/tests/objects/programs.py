@@ -67,8 +67,9 @@ def generate(seed):
     rival_at = random.choice((locked_at, locked_at, random.randrange(len(steps))))
     rival = random.choice(RIVALS), random.choice((first, first, second))
     if random.random() < 0.1:
-        steps[locked_at : locked_at + 1] = ("approve_price", first), steps[locked_at], ("pay_price", first)
-        rival, rival_at = random.choice((rival, ("raise_line", first))), rival_at + (rival_at >= locked_at)
+        steps.insert(locked_at + 1, ("pay_price", first))
+        steps.insert(0, ("approve_price", first))
+        rival, rival_at = random.choice((rival, ("raise_line", first))), rival_at + 1
     return Program(seed, form, session, steps, rival, rival_at)
 
 
