@@ -59,7 +59,7 @@ def test_a_force_that_cannot_run_forgets_nothing(box):
 
 def test_a_record_that_cannot_be_written_is_reported(box):
     assert Agent(box).call("mutex", names=[f"#holdfast-job:{box.name}"], derived=1)["status"] == "HF_OK"
-    done = box.run("once", "--every=hour", "-q", box.name, "true")
+    done = box.run("once", *TODAY, "-q", box.name, "true")
     assert done.code == 0 and b"could not be recorded" in done.err
 
 

@@ -79,7 +79,7 @@ static int on_attempt_reply(hf__acquire *a, int64_t now_us)
         a->status = fail_removed(a->lock, &a->err);
         return hf__claim_give_up(a, now_us);
     }
-    if (hf__claim_is_probing(a) && hf__job_steps_probe_has_answer(&a->request))
+    if (hf__claim_is_probing(a) && hf__job_steps_probe_has_answer(a))
         return hf__job_steps_on_probe_answer(a, now_us);
     if (a->request.status != HF_OK)
         return hf__claim_on_failed(a, now_us);

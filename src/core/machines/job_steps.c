@@ -57,7 +57,7 @@ static int on_zone_probe_reply(hf__acquire *a, int64_t now_us)
 {
     hf__held_grant *probe = a->job.zone_probe;
     int             answer = a->request.status == HF_OK ? a->request.verdict.answer : HF_REFUSED;
-    bool            has_failed = a->request.status != HF_OK && !hf__job_steps_probe_has_answer(&a->request);
+    bool            has_failed = a->request.status != HF_OK && !hf__job_steps_probe_has_answer(a);
 
     a->job.zone_probe = NULL;
     if (answer == HF_GRANTED && now_us < a->budget_us) {
@@ -97,11 +97,15 @@ int hf__job_steps_continue(hf__acquire *a, int64_t now_us)
     return HF__NEXT_SEND;
 }
 
-bool hf__job_steps_probe_has_answer(const hf_request *request)
+bool hf__job_steps_probe_has_answer(const hf__acquire *a)
 {
+    const hf_request *request = &a->request;
+    bool              is_of_period = a->job.probe.step == HF__PROBE_PERIOD || a->job.probe.step == HF__PROBE_BEFORE;
+
     if (request->status != HF_OK)
         return request->status == HF_EREFUSED && !hf_error_is_temporary(&request->err);
-    return request->verdict.answer == HF_GRANTED || request->verdict.answer == HF_MARKED;
+    return request->verdict.answer == HF_GRANTED || request->verdict.answer == HF_MARKED ||
+           (request->verdict.answer == HF_REFUSED && !is_of_period);
 }
 
 int hf__job_steps_on_probe_answer(hf__acquire *a, int64_t now_us)

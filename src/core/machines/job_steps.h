@@ -9,8 +9,9 @@
 /* A job has its name. It checks its zone, writes its record if there is time, and then confirms its period. */
 int hf__job_steps_continue(hf__acquire *a, int64_t now_us);
 
-/* An account may lack access to a job's records. */
-bool hf__job_steps_probe_has_answer(const hf_request *request);
+/* An account may lack access to a job's records. A record that is busy has no mark (contract 15), so only the probe of
+ * a period waits. */
+bool hf__job_steps_probe_has_answer(const hf__acquire *a);
 
 int hf__job_steps_on_probe_answer(hf__acquire *a, int64_t now_us);
 
