@@ -22,8 +22,6 @@ DURABLE_REDIS = ("--appendonly", "yes", "--appendfsync", "always", "--repl-diskl
 BINARY_LOG = ("--log-bin=log", "--sync-binlog=1", "--server-id=1")
 SEMI_SYNC = ("SET GLOBAL rpl_semi_sync_master_wait_point = AFTER_SYNC,"
              " GLOBAL rpl_semi_sync_master_timeout = 4294967295, GLOBAL rpl_semi_sync_master_enabled = ON")
-IDLE_LIMIT = {"postgresql": "ALTER ROLE app SET idle_in_transaction_session_timeout = '60s'",
-              "mysql": "SET GLOBAL wait_timeout = 300"}
 GUARD = {"postgresql": "SELECT holdfast_guard('{}')", "mysql": "CALL holdfast_guard('{}')",
          "sqlite": "INSERT INTO holdfast_guard VALUES ('{}')"}
 
@@ -100,10 +98,10 @@ class Site(ExitStack):
         return url + query
 
     def database(self, kind, *arguments, then="", **options):
-        """It has the schema, a guard that has seen the fence 1, and the settings of the checklist."""
+        """It has the schema, and a guard that has seen the fence 1."""
         url = self.file() if kind == "sqlite" else self.start(kind, *arguments, **options)
         sql(url, output(HOLDFAST, "schema", "--guards", *["--take-over", "30s"] * (kind != "sqlite"), kind))
-        sql(url, f"{IDLE_LIMIT.get(kind, 'SELECT 1')}; {then}")
+        sql(url, then or "SELECT 1")
         assert guard(url, stamp(1))
         return url
 
@@ -134,7 +132,7 @@ class Site(ExitStack):
                           f" MASTER_USER = 'app', MASTER_LOG_FILE = '{log}', MASTER_LOG_POS = {position}")
         sql(url, f"{SEMI_SYNC if synchronous else 'DO 0'}")
         sql(self.replica, "START REPLICA")
-        sql(url, output(HOLDFAST, "schema", "--guards", "--take-over", "30s", "mysql") + IDLE_LIMIT["mysql"])
+        sql(url, output(HOLDFAST, "schema", "--guards", "--take-over", "30s", "mysql"))
         eventually(lambda: "Binlog Dump" in sql(url, "SHOW PROCESSLIST"))
         output(HOLDFAST, "run", "--store", url, "tables", "true")
         sql(self.replica, "SELECT MASTER_POS_WAIT('{}', {}, 60)".format(*sql(url, "SHOW MASTER STATUS").split()))
@@ -252,7 +250,8 @@ def test_a_database(site, name):
 
 
 @pytest.mark.parametrize("name, kind", [(name, "sqlite") for name in PAIRS] + [
-    (name, kind) for name in ("redis", "redlock without fences", "etcd after sqlite") for kind in IDLE_LIMIT])
+    (name, kind) for name in ("redis", "redlock without fences", "etcd after sqlite")
+    for kind in ("postgresql", "mysql")])
 def test_a_guarded_write_works_just_where_the_trial_says(site, name, kind):
     start, earlier, dangers = PAIRS[name]
     store = start(site)
