@@ -16,6 +16,8 @@ IF missing = '{}' AND NOT is_afresh AND receipt IS NOT NULL THEN
     END IF;
 END IF;
 
+PERFORM pg_advisory_xact_lock(hashtext('holdfast_guards'));
+
 -- New tables must not take the place of others, unless the database already keeps them in a schema for each tenant.
 IF missing <> '{}' AND NOT is_afresh THEN
     FOR other IN SELECT oid, format('%s.%I', relnamespace::regnamespace, relname) AS name FROM pg_class
@@ -34,6 +36,15 @@ IF missing <> '{}' AND NOT is_afresh THEN
     IF was_installed THEN
         RAISE 'holdfast LK014: %.% was dropped; restore it, or %', here::regnamespace, missing[1], go_on USING ERRCODE = 'LK014';
     END IF;
+    -- The default search_path gives each role its own schema, although nobody has asked for separate locks.
+    FOR other IN SELECT nspname AS name FROM pg_class JOIN pg_namespace n ON n.oid = relnamespace
+        WHERE relname = 'holdfast_done' AND relname = ANY (missing) AND relnamespace <> here
+            AND strpos(current_setting('search_path'), '$user') > 0
+            AND (current_schema = current_user OR nspname = pg_get_userbyid(relowner))
+    LOOP
+        RAISE 'holdfast LK014: locks and keys in the schema % would not exclude those in the schema %; put that one first in search_path, or %',
+            here::regnamespace, quote_ident(other.name), go_on USING ERRCODE = 'LK014';
+    END LOOP;
     -- Nothing tells a new tenant from a search_path that has lost its schema.
     FOR other IN SELECT relnamespace::regnamespace AS name FROM pg_class
         WHERE relname = 'holdfast_done' AND relname = ANY (missing) AND relnamespace <> here ORDER BY oid LIMIT 1
@@ -43,7 +54,6 @@ IF missing <> '{}' AND NOT is_afresh THEN
     END LOOP;
 END IF;
 
-PERFORM pg_advisory_xact_lock(hashtext('holdfast_guards'));
 SET LOCAL client_min_messages = warning;
 IF is_afresh THEN
     EXECUTE format('DROP TABLE IF EXISTS %s.holdfast_afresh', here::regnamespace);
