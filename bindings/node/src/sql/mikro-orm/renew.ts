@@ -23,26 +23,31 @@ interface Renewal {
 
 type IsNamed = (entity: Data) => boolean;
 
+/** The deleted elements that have left their collections. The caller of transactional() still has them. */
+const departed = new WeakSet<Data>();
+
 const UNCACHED = { cache: false, connectionType: 'write' };
 
 export async function renew(em: EntityManager, refresh: readonly object[]): Promise<void> {
   const earlier = [...em.getUnitOfWork().getIdentityMap()].filter((entity) => entities.isLoaded(em, entity));
   const isNamed = namedBy(em, refresh);
   refuseLostChanges(earlier);
-  const [fork, groups] = [em.fork({ keepTransactionContext: true }), groupsOf(em, earlier)];
-  const renewals: Renewal[] = [];
-  for (const group of groups) {
-    const rows = await readRows(em, fork, group);
-    for (const entity of group.members) renewals.push(compare(em, fork, rows, entity, isNamed));
-  }
+  const fork = em.fork({ keepTransactionContext: true });
+  const rows = new Map<Data | undefined, Data>();
+  for (const group of groupsOf(em, earlier)) await readRows(em, fork, group, rows);
+  const rowOf = (entity: Data) => rows.get(entities.twinIn(fork, entity));
+  const [alive, gone] = [earlier.filter(rowOf), earlier.filter((entity) => !rowOf(entity))];
+  if (gone.length > 0) refuseDeleted(em, alive, gone, isNamed);
+  const renewals = alive.map((entity) => compare(em, fork, rowOf(entity) as Data, entity, isNamed));
   for (const renewal of renewals) await apply(em, renewal);
   await em.flush(); // the unsaved changes of collections must be in the rows with which they are compared
-  const changed = new Set(renewals.filter(({ changed }) => changed.size > 0).map(({ entity }) => entity));
-  for (const group of groups) {
+  const changed = new Set([...gone, ...renewals.flatMap(({ entity, changed }) => (changed.size > 0 ? [entity] : []))]);
+  for (const group of groupsOf(em, alive)) {
     for (const { name } of group.meta.props.filter(entities.isToMany)) {
       await renewCollections(em, fork, { ...group, name }, changed, isNamed);
     }
   }
+  for (const entity of gone) em.getUnitOfWork().getIdentityMap().delete(entity);
 }
 
 function namedBy(em: EntityManager, refresh: readonly object[]): IsNamed {
@@ -68,8 +73,8 @@ function groupsOf(em: EntityManager, earlier: Data[]): Group[] {
   return [...groups.values()];
 }
 
-/** Returns the rows by their copies. The driver applies no filter, so a soft delete is a change like any other. */
-async function readRows(em: EntityManager, fork: EntityManager, group: Group): Promise<Map<Data, Data>> {
+/** Adds the rows by their copies. The driver applies no filter, so a soft delete is a change like any other. */
+async function readRows(em: EntityManager, fork: EntityManager, group: Group, rows: Map<unknown, Data>): Promise<void> {
   const { meta, schema, members } = group;
   const values = members.map((entity) => em.getComparator().prepareEntity(entity));
   const [first, ...others] = meta.primaryKeys as [string, ...string[]];
@@ -77,26 +82,49 @@ async function readRows(em: EntityManager, fork: EntityManager, group: Group): P
   const where = others.length > 0 ? { $or: values.map(keyOf) } : { [first]: { $in: values.map((v) => v[first]) } };
   const lazy = meta.props.filter(({ name, lazy }) => lazy && members.some((entity) => entity[name] !== undefined));
   const options = { ctx: em.getTransactionContext(), em, schema, populate: lazy.map(({ name }) => ({ field: name })) };
-  const rows = await em.getDriver().find(meta.className, where, options);
   const how = { merge: true, convertCustomTypes: true, schema };
-  return new Map(rows.map((row) => [fork.getEntityFactory().create(meta.className, row, how), row]));
+  for (const row of await em.getDriver().find(meta.className, where, options)) {
+    rows.set(fork.getEntityFactory().create(meta.className, row, how), row);
+  }
 }
 
-function compare(em: EntityManager, fork: EntityManager, rows: Map<Data, Data>, entity: Data, isNamed: IsNamed) {
-  const [meta, comparator, copy] = [entities.metaOf(em, entity), em.getComparator(), entities.twinIn(fork, entity)];
-  const row = copy && rows.get(copy);
-  if (!row) throw conflict(meta, 'its row is gone; call em.clear() before the lock if the work does not need it');
+/** A deleted element only leaves its collection, unless the work is known to depend on it. */
+function refuseDeleted(em: EntityManager, alive: Data[], gone: Data[], isNamed: IsNamed): void {
+  const elementsOf = (owner: Data) =>
+    entities
+      .metaOf(em, owner)
+      .props.filter(entities.isToMany)
+      .flatMap(({ name }) => entities.loadedCollection(owner, name)?.getItems() ?? []);
+  const elements = new Set(alive.flatMap(elementsOf));
+  for (const entity of gone) {
+    if (elements.has(entity)) departed.add(entity);
+    const meta = entities.metaOf(em, entity);
+    if (departed.has(entity) && !meta.versionProperty && !isNamed(entity) && unsavedIn(em, entity).length === 0)
+      continue;
+    throw conflict(meta, 'its row is gone; call em.clear() before the lock if the work does not need it');
+  }
+}
+
+function unsavedIn(em: EntityManager, entity: Data): string[] {
+  const [meta, comparator] = [entities.metaOf(em, entity), em.getComparator()];
+  const snapshot = em.getUnitOfWork().getOriginalEntityData(entity) as Data;
+  const changes = comparator.diffEntities(meta.className, snapshot, comparator.prepareEntity(entity));
+  return Object.keys(changes).map((key) => rootOf(meta, key));
+}
+
+function compare(em: EntityManager, fork: EntityManager, row: Data, entity: Data, isNamed: IsNamed): Renewal {
+  const [meta, comparator] = [entities.metaOf(em, entity), em.getComparator()];
+  const copy = entities.twinIn(fork, entity) as Data;
   const snapshot = em.getUnitOfWork().getOriginalEntityData(entity) as Data;
   const present = comparator.prepareEntity(copy);
-  const differing = (values: Data) => Object.keys(comparator.diffEntities(meta.className, snapshot, values));
-  const keys = differing(present).filter((key) => key in row && (key in snapshot || present[key] !== null));
+  const differing = Object.keys(comparator.diffEntities(meta.className, snapshot, present));
+  const keys = differing.filter((key) => key in row && (key in snapshot || present[key] !== null));
   const changed = new Set(keys.map((key) => rootOf(meta, key)));
   if (hasNewVersion(meta, entity, copy)) {
     if (!isNamed(entity)) throw conflict(meta, 'its row has a new version; to accept that, name it in refresh');
     changed.add(meta.versionProperty as string);
   }
-  const unsaved = changed.size > 0 ? differing(comparator.prepareEntity(entity)) : [];
-  const lost = unsaved.map((key) => rootOf(meta, key)).find((name) => changed.has(name));
+  const lost = changed.size > 0 && unsavedIn(em, entity).find((name) => changed.has(name));
   if (lost) throw conflict(meta, `both it and its row have a new ${lost}; make that change under the lock`);
   return { entity, row, present, changed };
 }

@@ -24,7 +24,7 @@ export interface EntityManager {
 }
 
 export interface UnitOfWork {
-  getIdentityMap(): Iterable<Data>;
+  getIdentityMap(): Iterable<Data> & { delete(entity: Data): void };
   getOriginalEntityData(entity: Data): Data | undefined;
   tryGetById(name: string, entity: Data, schema?: string): Data | null | undefined;
   merge(entity: Data, visited: Set<Data>): void;

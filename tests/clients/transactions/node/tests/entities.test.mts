@@ -285,6 +285,16 @@ for (const target of process.env.HF_QUICK ? targets.slice(0, 1) : targets) {
         await refused(call(em, never), 'HF_ETRANSACTION', /Wallet.*row is gone/);
       });
 
+      test('a deleted element only leaves its collection', async () => {
+        const { em, id, wallet } = await earlierWallet();
+        const [deleted, kept] = [await addEntry(id), await addEntry(id)];
+        await wallet.entries.load();
+        await newRequest().nativeDelete(Entry, deleted);
+        for (let i = 0; i < 2; i++) assert.deepEqual(await call(em, () => wallet.entries.getIdentifiers()), [kept]);
+        await em.flush();
+        assert.deepEqual((await row(id)).entries.getIdentifiers(), [kept]);
+      });
+
       test('a new version is a conflict, unless refresh names the entity or its class', async () => {
         const [em, key] = [newRequest(), { region: 'north', id: newName() }];
         const bill = em.create(Bill, { ...key, amount: 100 });
