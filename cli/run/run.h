@@ -88,7 +88,7 @@ hf_period once_period(const struct run *run);
 /* periodic.c: waits for the job's records, or reports them. */
 void periodic_await_records(struct run *run, struct outcome *outcome);
 
-/* periodic.c: returns the end of the period in which the call began, or 0 for an invalid schedule. It needs no store. */
+/* periodic.c: returns the end of the call's period, or 0 for an invalid schedule. It needs no store. */
 int64_t periodic_end_ms(const struct run_options *options);
 
 /* periodic.c: whether an acquire would fail, because the mark of its period may have come and gone. */

@@ -15,7 +15,7 @@ typedef struct hf__calendar {
     hf__cron cron;            /* if `every` is HF_CRON_EVERY */
 } hf__calendar;
 
-/* `zone` is as in hf_once_options. Returns HF_OK, HF_EINVALID or HF_EEXHAUSTED. The caller frees the calendar even after a failure. */
+/* Returns HF_OK, HF_EINVALID or HF_EEXHAUSTED. The caller frees the calendar even after a failure. */
 int  hf__calendar_new(hf__calendar **calendar, const char *every, const char *zone, int64_t offset_ms, hf_error *err);
 void hf__calendar_free(hf__calendar *calendar);
 

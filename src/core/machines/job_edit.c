@@ -19,9 +19,8 @@ void hf__job_edit_begin(hf__job_acquire *job)
     const hf__period *period = &job->period;
     bool              is_explicit = lock->named.label[0] != '\0' || lock->forgotten_ms == period->start_ms;
     bool              is_cron = hf__every_is_cron(period->every);
-    bool              is_late = is_cron
-                                    ? job->called_ms - period->scheduled_ms > HF_JOB_ON_TIME_MS
-                                    : hf__calendar_is_local(lock->calendar) && job->called_ms - period->start_ms > HF_JOB_ON_TIME_MS;
+    int64_t           due_ms = is_cron ? period->scheduled_ms : period->start_ms;
+    bool is_late = (is_cron || hf__calendar_is_local(lock->calendar)) && job->called_ms - due_ms > HF_JOB_ON_TIME_MS;
 
     job->probe = (hf__job_probe){.step = is_late && !is_explicit ? HF__PROBE_RECORD : HF__PROBE_NONE};
 }
