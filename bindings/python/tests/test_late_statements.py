@@ -86,3 +86,19 @@ async def test_a_task_that_outlives_the_block(bank, way, local, name):
                 successes += 1
             await task
     assert bank.balance == successes
+
+
+@through("asyncpg-core", "psycopg-core")
+@in_loop
+async def test_a_task_that_overtakes_the_commit(bank, way, local, name):
+    def start_stray(_connection, _cursor, sql, *_):
+        if sql == "RELEASE SAVEPOINT holdfast_hooks":
+            strays.append(asyncio.ensure_future(run(db, "SELECT nothing")))
+
+    strays = []
+    async with opened(bank, way) as db:
+        event.listen(db.sync_connection, "commit", lambda _: None)
+        event.listen(db.sync_connection, "before_cursor_execute", start_stray)
+        await local.lock(name).transaction(db)(run)(db, DEPOSIT)
+        assert len(await asyncio.gather(*strays, return_exceptions=True)) == 1
+    assert bank.balance == 1

@@ -154,6 +154,20 @@ def _watching_statements(connection: Any, driver: DriverState) -> Around:
     return replacing(connection, {name: partial(admit, getattr(connection, name)) for name in _STATEMENTS})
 
 
+@contextmanager
+def _refusing_other_tasks(connection: Any) -> Around:
+    """Another task's statement could overtake the commit, and its error would make that a silent rollback."""
+    from asyncio import current_task
+
+    def admit(owner: object, execute: Callable[..., object], *args: object, **kwargs: object) -> object:
+        if current_task() is not owner:
+            raise TransactionError("another task is committing on this connection; give each task its own connection")
+        return execute(*args, **kwargs)
+
+    methods = {name: partial(admit, current_task(), getattr(connection, name)) for name in _STATEMENTS}
+    return replacing(connection, methods)
+
+
 def _watching_mysql(connection: Any, driver: DriverState) -> Around:
     """The block may return the driver's connection to the pool, so the watch ends when the transaction does."""
 
@@ -280,6 +294,8 @@ class SQLAlchemyConnection(Database):
     def transaction(self) -> Iterator[None]:
         with ExitStack() as around_commit, self._source.begin() as transaction:
             yield from self._watching(transaction, self._begin_on_server())
+            if self.is_async:
+                around_commit.enter_context(_refusing_other_tasks(self._block_connection))
             around_commit.enter_context(self._skipping_hooks())
             around_commit.enter_context(checking_connection_hooks(self._block_connection))
 
