@@ -84,7 +84,7 @@ def check_kinds(url, prefix):
         held = [call("OK", "semaphore", "permits", limit=3, weight=2), call("OK", "mutex", "fair", fair=True)]
         call("BUSY", "semaphore", "permits", limit=3, weight=2)
         release(*held)
-        job = {"every": "day", "period": "2020-02-02", "tries": 2}
+        job = {"every": "day", "period": "2020-02-02", "tries": 2, "keep": 366 * 86_400_000}
         release(call("OK", "once", "job", **job))
         release(call("OK", "once", "job", **job), result="2a")
         assert call("DONE", "once", "job", **job)["result"] == "2a"

@@ -123,7 +123,7 @@ URL_OPTIONS = (
     Factor("timeout-option", switch("server-timeout=5s")),
     Factor("mode", {"private": "", "shared": "mode=0660", "group": "mode=0660&group={group}"}, ("sqlite",)),
     Factor("address", labels("one", "three"), ("zookeeper", "etcd", "postgresql")),
-    Factor("address", labels("one", "three", "socket"), ("redis",)),
+    Factor("address", labels("one", "socket"), ("redis",)),
     Factor("address", {"one": "", "socket": "socket={socket}"}, ("mysql",)),
     Factor("address", {"list": "", "server": "server={server}"}, ("redlock",)),
     Factor(

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The file that "sqlite:" names. It follows the user's account, because a login shell and cron have different variables.
+ * The file that "sqlite:" names. It follows the user's account, because cron lacks a login shell's variables.
  *
  * Releases up to 0.9 take the place from $XDG_STATE_HOME or $HOME, and follow a symbolic link there. If the two places
  * differ, the one without a file therefore gets a link to the other, and all releases use the same file.
