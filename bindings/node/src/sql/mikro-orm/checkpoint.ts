@@ -3,11 +3,11 @@
 import { HoldfastError } from '../../error';
 import { hasMethod, isObject } from '../session';
 import * as entities from './entities';
-import type { Data, EntityManager, Property } from './types';
+import type { Collection, Data, EntityManager, Property } from './types';
 
 type Undo = () => void;
 
-/** The entities whose unsaved relations have gone with a rollback. */
+/** The entities whose relations a rollback could not restore. */
 const lacking = new WeakSet<Data>();
 
 export function checkpoint(em: EntityManager): Undo {
@@ -27,8 +27,8 @@ export function refuseLostChanges(earlier: Data[]): void {
   if (!entity) return;
   throw new HoldfastError(
     'HF_ETRANSACTION',
-    `an entity ${entity.constructor.name} had an unsaved change of a relation, which a rollback has dropped; make ` +
-      'that change inside the work, or flush before the call',
+    `an entity ${entity.constructor.name} has a relation that a rollback could not restore; load the entity and ` +
+      'change its relations inside the work',
   );
 }
 
@@ -40,13 +40,13 @@ function undosOf(em: EntityManager, entity: Data, seen: Set<unknown>): Undo[] {
   const undos = own.map((property) =>
     entities.isToMany(property) ? ofCollection(em, entity, property) : ofValue(em, entity, property, seen),
   );
-  return [...undos, () => replace(unit.getOriginalEntityData(entity) as Data, snapshot)];
+  return [...undos, () => entities.replace(unit.getOriginalEntityData(entity) ?? {}, snapshot)];
 }
 
 function ofValue(em: EntityManager, entity: Data, property: Property, seen: Set<unknown>): Undo {
   const value = entity[property.name];
   const target = entities.isToOne(property) ? entities.targetOf(value) : undefined;
-  const isUnsaved = target && !em.getUnitOfWork().getOriginalEntityData(target) && entities.isInitialized(target);
+  const isUnsaved = target && !entities.hasRow(em, target) && entities.isInitialized(target);
   const undos = target ? [] : ofContent(value, seen);
   return () => {
     if (isUnsaved) lacking.add(entity);
@@ -61,24 +61,20 @@ function ofContent(value: unknown, seen: Set<unknown>): Undo[] {
   if (value instanceof Date) return [Date.prototype.setTime.bind(value, value.getTime())];
   const [content, { length }] = [{ ...value }, value];
   const inner = Object.values(content).flatMap((part) => ofContent(part, seen.add(value)));
-  return [() => replace(value, Array.isArray(value) ? { ...content, length } : content), ...inner];
+  return [() => entities.replace(value, Array.isArray(value) ? { ...content, length } : content), ...inner];
 }
 
-/** Its new elements may count as stored by now, so a collection that has changed must be loaded again. */
+/** An element that the work has deleted counts as new by now, so it cannot return. */
 function ofCollection(em: EntityManager, entity: Data, { name }: Property): Undo {
-  const collection = entity[name] as { isDirty(): boolean } | undefined;
-  const isUnsaved = collection?.isDirty();
-  const items = entities.loadedCollection(entity, name)?.getItems();
+  const isDirty = () => (entity[name] as Collection | undefined)?.isDirty();
+  const [isUnsaved, items] = [isDirty(), entities.loadedCollection(entity, name)?.getItems()];
   return () => {
     const present = entities.loadedCollection(entity, name)?.getItems();
     const isSame = present?.length === items?.length && (items ?? []).every((item, i) => item === present?.[i]);
-    if (isUnsaved) lacking.add(entity);
-    if (!isSame || (entity[name] as typeof collection)?.isDirty()) entities.unload(em, entity, name);
+    const stored = items?.filter((item) => entities.hasRow(em, item) || !entities.isInitialized(item));
+    if (isUnsaved || stored?.length !== items?.length) lacking.add(entity);
+    if (isSame && !isDirty()) return;
+    entity[name] = undefined;
+    entities.hydrate(em, entity, { [name]: stored });
   };
-}
-
-/** A frozen value refuses each change, and has had none. */
-function replace(target: object, content: object): void {
-  for (const key of Object.keys(target)) if (!(key in content)) Reflect.deleteProperty(target, key);
-  for (const [key, value] of Object.entries(content)) Reflect.set(target, key, value);
 }

@@ -22,8 +22,12 @@ export function isInitialized(entity: Data): boolean {
 }
 
 /** A new entity has no row yet. */
+export function hasRow(em: EntityManager, entity: Data): boolean {
+  return em.getUnitOfWork().getOriginalEntityData(entity) !== undefined;
+}
+
 export function isLoaded(em: EntityManager, entity: Data): boolean {
-  return isInitialized(entity) && em.getUnitOfWork().getOriginalEntityData(entity) !== undefined;
+  return isInitialized(entity) && hasRow(em, entity);
 }
 
 export async function load(em: EntityManager, entity: Data): Promise<void> {
@@ -62,8 +66,8 @@ export function hydrate(em: EntityManager, entity: Data, parts: Data): void {
   em.config.getHydrator(em.getMetadata()).hydrate(entity, metaOf(em, entity), parts, ...how);
 }
 
-/** A read of the collection then throws, until the program loads it again. */
-export function unload(em: EntityManager, entity: Data, name: string): void {
-  entity[name] = undefined;
-  hydrate(em, entity, {});
+/** A frozen value refuses each change, and has had none. */
+export function replace(target: object, content: object): void {
+  for (const key of Object.keys(target)) if (!(key in content)) Reflect.deleteProperty(target, key);
+  for (const [key, value] of Object.entries(content)) Reflect.set(target, key, value);
 }

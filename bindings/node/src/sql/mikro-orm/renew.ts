@@ -3,7 +3,7 @@
 import { HoldfastError } from '../../error';
 import { refuseLostChanges } from './checkpoint';
 import * as entities from './entities';
-import type { Data, EntityManager, Meta } from './types';
+import type { Collection, Data, EntityManager, Meta, Property } from './types';
 
 /** The earlier entities of one class in one schema, for which one statement suffices. */
 interface Group {
@@ -15,16 +15,12 @@ interface Group {
 interface Renewal {
   entity: Data;
   row: Data;
-  /** The row in the form of a snapshot. */
-  present: Data;
+  copy: Data;
   /** The properties that the row has changed. An embedded value counts as one. */
   changed: Set<string>;
 }
 
 type IsNamed = (entity: Data) => boolean;
-
-/** The deleted elements that have left their collections. The caller of transactional() still has them. */
-const departed = new WeakSet<Data>();
 
 const UNCACHED = { cache: false, connectionType: 'write' };
 
@@ -32,22 +28,22 @@ export async function renew(em: EntityManager, refresh: readonly object[]): Prom
   const earlier = [...em.getUnitOfWork().getIdentityMap()].filter((entity) => entities.isLoaded(em, entity));
   const isNamed = namedBy(em, refresh);
   refuseLostChanges(earlier);
-  const fork = em.fork({ keepTransactionContext: true });
-  const rows = new Map<Data | undefined, Data>();
-  for (const group of groupsOf(em, earlier)) await readRows(em, fork, group, rows);
-  const rowOf = (entity: Data) => rows.get(entities.twinIn(fork, entity));
-  const [alive, gone] = [earlier.filter(rowOf), earlier.filter((entity) => !rowOf(entity))];
-  if (gone.length > 0) refuseDeleted(em, alive, gone, isNamed);
-  const renewals = alive.map((entity) => compare(em, fork, rowOf(entity) as Data, entity, isNamed));
+  const [fork, groups] = [em.fork({ keepTransactionContext: true }), groupsOf(em, earlier)];
+  const renewals: Renewal[] = [];
+  for (const group of groups) {
+    const rows = await readRows(em, fork, group);
+    const found = group.members.map((entity) => compare(em, fork, rows, entity, isNamed));
+    await refuseHidden(fork, group, found);
+    for (const renewal of found) renewals.push(renewal);
+  }
   for (const renewal of renewals) await apply(em, renewal);
   await em.flush(); // the unsaved changes of collections must be in the rows with which they are compared
-  const changed = new Set([...gone, ...renewals.flatMap(({ entity, changed }) => (changed.size > 0 ? [entity] : []))]);
-  for (const group of groupsOf(em, alive)) {
-    for (const { name } of group.meta.props.filter(entities.isToMany)) {
-      await renewCollections(em, fork, { ...group, name }, changed, isNamed);
+  const changed = new Set(renewals.filter(({ changed }) => changed.size > 0).map(({ entity }) => entity));
+  for (const group of groups) {
+    for (const property of group.meta.props.filter(entities.isToMany)) {
+      await renewCollections(em, fork, group, property, changed, isNamed);
     }
   }
-  for (const entity of gone) em.getUnitOfWork().getIdentityMap().delete(entity);
 }
 
 function namedBy(em: EntityManager, refresh: readonly object[]): IsNamed {
@@ -73,8 +69,8 @@ function groupsOf(em: EntityManager, earlier: Data[]): Group[] {
   return [...groups.values()];
 }
 
-/** Adds the rows by their copies. The driver applies no filter, so a soft delete is a change like any other. */
-async function readRows(em: EntityManager, fork: EntityManager, group: Group, rows: Map<unknown, Data>): Promise<void> {
+/** Returns the rows by their copies. The driver applies no filter, so the program's own soft delete is no conflict. */
+async function readRows(em: EntityManager, fork: EntityManager, group: Group): Promise<Map<Data, Data>> {
   const { meta, schema, members } = group;
   const values = members.map((entity) => em.getComparator().prepareEntity(entity));
   const [first, ...others] = meta.primaryKeys as [string, ...string[]];
@@ -82,51 +78,48 @@ async function readRows(em: EntityManager, fork: EntityManager, group: Group, ro
   const where = others.length > 0 ? { $or: values.map(keyOf) } : { [first]: { $in: values.map((v) => v[first]) } };
   const lazy = meta.props.filter(({ name, lazy }) => lazy && members.some((entity) => entity[name] !== undefined));
   const options = { ctx: em.getTransactionContext(), em, schema, populate: lazy.map(({ name }) => ({ field: name })) };
+  const rows = await em.getDriver().find(meta.className, where, options);
   const how = { merge: true, convertCustomTypes: true, schema };
-  for (const row of await em.getDriver().find(meta.className, where, options)) {
-    rows.set(fork.getEntityFactory().create(meta.className, row, how), row);
-  }
+  return new Map(rows.map((row) => [fork.getEntityFactory().create(meta.className, row, how), row]));
 }
 
-/** A deleted element only leaves its collection, unless the work is known to depend on it. */
-function refuseDeleted(em: EntityManager, alive: Data[], gone: Data[], isNamed: IsNamed): void {
-  const elementsOf = (owner: Data) =>
-    entities
-      .metaOf(em, owner)
-      .props.filter(entities.isToMany)
-      .flatMap(({ name }) => entities.loadedCollection(owner, name)?.getItems() ?? []);
-  const elements = new Set(alive.flatMap(elementsOf));
-  for (const entity of gone) {
-    if (elements.has(entity)) departed.add(entity);
-    const meta = entities.metaOf(em, entity);
-    if (departed.has(entity) && !meta.versionProperty && !isNamed(entity) && unsavedIn(em, entity).length === 0)
-      continue;
-    throw conflict(meta, 'its row is gone; call em.clear() before the lock if the work does not need it');
-  }
-}
-
-function unsavedIn(em: EntityManager, entity: Data): string[] {
-  const [meta, comparator] = [entities.metaOf(em, entity), em.getComparator()];
-  const snapshot = em.getUnitOfWork().getOriginalEntityData(entity) as Data;
-  const changes = comparator.diffEntities(meta.className, snapshot, comparator.prepareEntity(entity));
-  return Object.keys(changes).map((key) => rootOf(meta, key));
-}
-
-function compare(em: EntityManager, fork: EntityManager, row: Data, entity: Data, isNamed: IsNamed): Renewal {
-  const [meta, comparator] = [entities.metaOf(em, entity), em.getComparator()];
-  const copy = entities.twinIn(fork, entity) as Data;
+function compare(em: EntityManager, fork: EntityManager, rows: Map<Data, Data>, entity: Data, isNamed: IsNamed) {
+  const [meta, comparator, copy] = [entities.metaOf(em, entity), em.getComparator(), entities.twinIn(fork, entity)];
+  const row = copy && rows.get(copy);
+  if (!row) throw conflict(meta, 'its row is gone; call em.clear() before the lock if the work does not need it');
   const snapshot = em.getUnitOfWork().getOriginalEntityData(entity) as Data;
   const present = comparator.prepareEntity(copy);
-  const differing = Object.keys(comparator.diffEntities(meta.className, snapshot, present));
-  const keys = differing.filter((key) => key in row && (key in snapshot || present[key] !== null));
+  const differing = (values: Data) => Object.keys(comparator.diffEntities(meta.className, snapshot, values));
+  const keys = differing(present).filter((key) => key in row && (key in snapshot || present[key] !== null));
   const changed = new Set(keys.map((key) => rootOf(meta, key)));
   if (hasNewVersion(meta, entity, copy)) {
     if (!isNamed(entity)) throw conflict(meta, 'its row has a new version; to accept that, name it in refresh');
     changed.add(meta.versionProperty as string);
   }
-  const lost = changed.size > 0 && unsavedIn(em, entity).find((name) => changed.has(name));
+  for (const { name, kind } of meta.props) {
+    if (kind === '1:1' && name in row && hasNewPartner(fork, meta, entity, copy, name)) changed.add(name);
+  }
+  const unsaved = changed.size > 0 ? differing(comparator.prepareEntity(entity)) : [];
+  const lost = unsaved.map((key) => rootOf(meta, key)).find((name) => changed.has(name));
   if (lost) throw conflict(meta, `both it and its row have a new ${lost}; make that change under the lock`);
-  return { entity, row, present, changed };
+  return { entity, copy, row, changed };
+}
+
+/** MikroORM would change or delete the former partner of a one-to-one relation, so only a first one is no conflict. */
+function hasNewPartner(fork: EntityManager, meta: Meta, entity: Data, copy: Data, name: string): boolean {
+  const [former, present] = [entity, copy].map((each) => entities.targetOf(each[name]));
+  if (!former) return present !== undefined && !meta.properties[name]?.owner;
+  const isUnsaved = !entities.hasRow(fork, former) && entities.isInitialized(former);
+  if (isUnsaved || (present && entities.twinIn(fork, former) === present)) return false;
+  throw conflict(meta, `its row has another ${name}; load it under the lock`);
+}
+
+/** A find by key would still return an entity that a soft delete has hidden. */
+async function refuseHidden(fork: EntityManager, { meta, schema }: Group, found: Renewal[]): Promise<void> {
+  const copies = found.flatMap(({ copy, changed }) => (changed.size > 0 ? [copy] : []));
+  if (copies.length === 0 || (await fork.count(meta.className, copies, { ...UNCACHED, schema })) === copies.length)
+    return;
+  throw conflict(meta, 'its row has changed, and a filter now hides it; load it under the lock');
 }
 
 /** A version is a number or a date. */
@@ -144,45 +137,61 @@ function conflict({ className }: Meta, finding: string): HoldfastError {
 }
 
 /** A relation that was loaded stays loaded, if it points to another row now. */
-async function apply(em: EntityManager, { entity, row, present, changed }: Renewal): Promise<void> {
+async function apply(em: EntityManager, { entity, copy, row, changed }: Renewal): Promise<void> {
   const meta = entities.metaOf(em, entity);
   const isDue = (key: string) => changed.has(rootOf(meta, key)) || meta.properties[key]?.formula;
   const dueOf = (data: Data) => Object.fromEntries(Object.entries(data).filter(([key]) => isDue(key)));
-  const relations = meta.props.filter((property) => entities.isToOne(property) && changed.has(property.name));
-  const loaded = relations.filter(({ name }) => {
+  const due = meta.props.filter(({ name }) => changed.has(name));
+  const loaded = due.filter(entities.isToOne).filter(({ name }) => {
     const target = entities.targetOf(entity[name]);
     return !target || entities.isLoaded(em, target);
   });
+  for (const { name, kind } of due) {
+    if (kind !== 'embedded') continue; // a hydration would keep the members that its JSON has lost
+    if (entity[name] && copy[name] && !Array.isArray(copy[name])) entities.replace(entity[name], copy[name]);
+    else entity[name] = copy[name];
+  }
   entities.hydrate(em, entity, dueOf(row));
-  Object.assign(em.getUnitOfWork().getOriginalEntityData(entity) as Data, dueOf(present));
+  Object.assign(
+    em.getUnitOfWork().getOriginalEntityData(entity) as Data,
+    dueOf(em.getComparator().prepareEntity(copy)),
+  );
   const targets = loaded.map(({ name }) => entities.targetOf(entity[name]));
   for (const target of targets) if (target) await entities.load(em, target);
 }
 
 /**
- * MikroORM forgets the filter of a collection. So a row that the collection lacks may be new, or may not have passed
- * that filter, and only the program can load the collection again.
+ * MikroORM forgets the filter of a collection, and often that it had one. So a row that the collection lacks may be
+ * new, or may not have passed a filter.
  */
 async function renewCollections(
   em: EntityManager,
   fork: EntityManager,
-  { members, schema, name }: Group & { name: string },
+  { meta, members, schema }: Group,
+  { name, orderBy }: Property,
   changed: Set<Data>,
   isNamed: IsNamed,
 ): Promise<void> {
   const owners = members.filter((entity) => entities.loadedCollection(entity, name));
   const copies = owners.map((owner) => entities.twinIn(fork, owner) as Data);
   if (owners.length === 0) return;
-  await fork.populate(copies, [name], { ...UNCACHED, schema, refresh: true, lookup: false });
-  const reloaded = owners.filter((owner, index) => {
-    const collection = entities.loadedCollection(owner, name);
-    const items = new Set(collection?.getItems());
-    const present = entities.loadedCollection(copies[index] as Data, name)?.getItems() ?? [];
-    const kept = present.filter((copy) => items.has(entities.twinIn(em, copy) as Data)).length;
-    if (collection?.isPartial?.() && ![...items].some((item) => changed.has(item))) return false;
-    if (!collection?.isPartial?.() && kept === present.length && kept === items.size) return false;
-    entities.unload(em, owner, name);
-    return !collection?.isPartial?.() && (kept === present.length || isNamed(owner));
+  const how = { ...UNCACHED, schema, refresh: true };
+  await fork.populate(copies, [name], { ...how, lookup: false });
+  const outdated = owners.filter((owner, index) => {
+    const collection = owner[name] as Collection;
+    const items = collection.getItems();
+    if (collection.isPartial?.()) {
+      if (![owner, ...items].some((each) => changed.has(each))) return false;
+      throw conflict(meta, `its filtered collection ${name} may be out of date; load that under the lock`);
+    }
+    const present = (copies[index]?.[name] as Collection).getItems().map((copy) => entities.twinIn(em, copy));
+    const known = new Set<unknown>(items);
+    const lacksRow = present.some((item) => !known.has(item));
+    if (lacksRow && !isNamed(owner)) {
+      const remedy = 'load it under the lock, or name the entity in refresh if the collection has no filter';
+      throw conflict(meta, `its collection ${name} lacks a row; ${remedy}`);
+    }
+    return lacksRow || present.length < items.length || (orderBy && present.some((item, i) => item !== items[i]));
   });
-  if (reloaded.length > 0) await em.populate(reloaded, [name], { ...UNCACHED, schema });
+  if (outdated.length > 0) await em.populate(outdated, [name], how);
 }

@@ -18,13 +18,14 @@ export interface EntityManager {
   getMetadata(): { get(name: string): Meta };
   getUnitOfWork(): UnitOfWork;
   fork(options: { keepTransactionContext: true }): EntityManager;
+  count(name: string, where: Data[], options: object): Promise<number>;
   findOne(name: string, where: Data, options: object): Promise<unknown>;
   populate(entities: Data[], names: string[], options: object): Promise<unknown>;
   flush(): Promise<void>;
 }
 
 export interface UnitOfWork {
-  getIdentityMap(): Iterable<Data> & { delete(entity: Data): void };
+  getIdentityMap(): Iterable<Data>;
   getOriginalEntityData(entity: Data): Data | undefined;
   tryGetById(name: string, entity: Data, schema?: string): Data | null | undefined;
   merge(entity: Data, visited: Set<Data>): void;
@@ -50,6 +51,8 @@ export interface Property {
   kind: 'scalar' | 'embedded' | '1:1' | 'm:1' | '1:m' | 'm:n';
   /** For a column of an embedded value, it begins with the name of that value. */
   embedded?: string[];
+  owner?: boolean;
+  orderBy?: unknown;
   lazy?: boolean;
   formula?: unknown;
   getter?: boolean;

@@ -285,14 +285,13 @@ for (const target of process.env.HF_QUICK ? targets.slice(0, 1) : targets) {
         await refused(call(em, never), 'HF_ETRANSACTION', /Wallet.*row is gone/);
       });
 
-      test('a deleted element only leaves its collection', async () => {
-        const { em, id, wallet } = await earlierWallet();
-        const [deleted, kept] = [await addEntry(id), await addEntry(id)];
-        await wallet.entries.load();
-        await newRequest().nativeDelete(Entry, deleted);
-        for (let i = 0; i < 2; i++) assert.deepEqual(await call(em, () => wallet.entries.getIdentifiers()), [kept]);
-        await em.flush();
-        assert.deepEqual((await row(id)).entries.getIdentifiers(), [kept]);
+      test("a rival's soft delete is a conflict, and the program's own is none", async () => {
+        const [own, other] = [await earlierWallet(), await earlierWallet()];
+        for (const { em } of [own, other]) em.addFilter('open', { balance: { $gt: 0 } }, [Wallet]);
+        await call(own.em, () => (own.wallet.balance = 0));
+        await call(own.em, () => {});
+        await other.set('balance = 0');
+        await refused(call(other.em, never), 'HF_ETRANSACTION', /Wallet.*a filter now hides it/);
       });
 
       test('a new version is a conflict, unless refresh names the entity or its class', async () => {
@@ -318,7 +317,7 @@ for (const target of process.env.HF_QUICK ? targets.slice(0, 1) : targets) {
         assert.equal((await row(to)).entries.length, 1);
       });
 
-      test('a collection that lacks a row must be loaded again, unless refresh names its owner', async () => {
+      test('a collection that lacks a row is a conflict, unless refresh names its owner', async () => {
         const { em, id, wallet } = await earlierWallet();
         await wallet.entries.load();
         wallet.entries.add(em.create(Entry, { id: newName(), wallet }));
@@ -326,9 +325,7 @@ for (const target of process.env.HF_QUICK ? targets.slice(0, 1) : targets) {
         await addEntry(id);
         assert.equal(await call(em, () => wallet.entries.count(), [wallet]), 2);
         await addEntry(id);
-        await assert.rejects(call(em, () => wallet.entries.count()), /not initialized/);
-        const found = await call(em, (tx) => tx.findOneOrFail(Wallet, id, { populate: ['entries'] }));
-        assert.equal(found.entries.count(), 3);
+        await refused(call(em, never), 'HF_ETRANSACTION', /collection entries lacks a row/);
       });
 
       test('a collection never gains what its filter has left out', async () => {
@@ -338,7 +335,7 @@ for (const target of process.env.HF_QUICK ? targets.slice(0, 1) : targets) {
           const [em, populateWhere] = [newRequest(), { entries: { paid: false } }];
           const wallet = await em.findOneOrFail(Wallet, id, { populate: ['entries'], populateWhere, strategy });
           const counted = call(em, () => wallet.entries.count());
-          if (strategy === 'joined') await assert.rejects(counted, /not initialized/);
+          if (strategy === 'joined') await refused(counted, 'HF_ETRANSACTION', /lacks a row/);
           else assert.equal(await counted, 1);
         }
       });
@@ -383,7 +380,18 @@ for (const target of process.env.HF_QUICK ? targets.slice(0, 1) : targets) {
     test('a retry does not drop an unsaved element in silence', async () => {
       const { em, wallet } = await earlierWallet();
       wallet.entries.add(em.create(Entry, { id: newName(), wallet }));
-      await refused(retried(em, () => {}), 'HF_ETRANSACTION', /Wallet had an unsaved change/);
+      await refused(retried(em, () => {}), 'HF_ETRANSACTION', /Wallet has a relation that a rollback/);
+    });
+
+    test('a retry finds a collection as it was', async () => {
+      const { em, id, wallet } = await earlierWallet();
+      await addEntry(id);
+      await wallet.entries.load();
+      await retried(em, (tx) => {
+        wallet.entries.add(tx.create(Entry, { id: newName(), wallet }));
+        wallet.balance = wallet.entries.reduce((count) => count + 1, 0);
+      });
+      assert.deepEqual(await row(id).then(({ balance, entries }) => [balance, entries.length]), [2, 2]);
     });
 
     test('no later flush writes the changes of failed work', async () => {
