@@ -18,6 +18,8 @@
 /* The catalog also lists the schemas that this role cannot use. */
 #define SETS "pg_class WHERE relname='holdfast_lock' AND relkind IN ('r','p','v') AND relpersistence<>'t'"
 
+#define IS_COMMON "obj_description(oid,'pg_class') IS DISTINCT FROM " SEPARATE
+
 /* A pooler may drop the URL's options, and $user names another schema for each role. */
 #define OPTIONS_NAME_SCHEMA                                                                                            \
     "(SELECT source IN ('client','session') AND strpos(setting,'$user')=0 FROM pg_settings WHERE name='search_path')"
@@ -25,32 +27,35 @@
 /* A separate set on this role's search_path is a candidate too, because its owner may count on sharing it. The driver
  * takes a statement that begins with WITH for a write. */
 #define SEARCH                                                                                                         \
-    "SELECT * FROM (WITH s AS (SELECT relnamespace AS id,relnamespace::regnamespace::text AS name,"                    \
-    "pg_table_is_visible(oid) AS seen,obj_description(oid,'pg_class') IS DISTINCT FROM " SEPARATE " AS common"         \
-    " FROM " SETS ") SELECT (SELECT count(*) FROM s),count(*),string_agg(name,', ' ORDER BY id),"                      \
+    "SELECT * FROM (WITH u AS (SELECT %s AS named),s AS (SELECT relnamespace AS id,relowner,"                          \
+    "relnamespace::regnamespace::text AS name,pg_table_is_visible(oid) AS seen," IS_COMMON " AS common FROM " SETS ")" \
+    " SELECT (SELECT named::int FROM u),count(*),string_agg(name,', ' ORDER BY id),"                                   \
+    "bool_and(NOT common AND pg_has_role(relowner,'USAGE'))::int,"                                                     \
     "bool_and(has_schema_privilege(id,'USAGE') AND NOT EXISTS(SELECT FROM pg_class WHERE relname='holdfast_meta'"      \
     " AND relnamespace=id AND NOT has_any_column_privilege(oid,'SELECT')))::int,"                                      \
     "(SELECT string_agg(rolname,',') FROM pg_roles WHERE rolname IN " HF__PG_WEB_ROLES " AND rolname<>current_user),"  \
     "CASE WHEN count(*)=1 THEN set_config('search_path',min(name),%s) END"                                             \
-    " FROM s WHERE seen OR NOT %s AND (common OR NOT EXISTS(SELECT FROM s WHERE common))) found"
+    " FROM s WHERE seen OR common AND NOT (SELECT named FROM u)) found"
 
 typedef struct search {
-    int64_t total;          /* the sets of the database */
+    bool    is_named;       /* the URL names a schema */
     int64_t count;          /* the sets that this URL may mean */
     char    schemas[160];   /* of those, as SQL quotes them */
+    bool    is_adoptable;   /* they are separate, and this role may change that */
     bool    is_usable;      /* this role may read them */
     char    web_roles[100]; /* those of HF__PG_WEB_ROLES that exist */
 } search;
 
 static bool on_search_row(void *arg, const hf__sql_value *columns, int count)
 {
-    enum { TOTAL, COUNT, SCHEMAS, USABLE, WEB_ROLES, PATH, COLUMNS };
+    enum { NAMED, COUNT, SCHEMAS, ADOPTABLE, USABLE, WEB_ROLES, PATH, COLUMNS };
     search *found = arg;
 
     if (count != COLUMNS)
         return true;
-    found->total = columns[TOTAL].number;
+    found->is_named = columns[NAMED].number != 0;
     found->count = columns[COUNT].number;
+    found->is_adoptable = columns[ADOPTABLE].number != 0;
     found->is_usable = columns[USABLE].number != 0;
     snprintf(found->schemas, sizeof found->schemas, "%.*s", (int)columns[SCHEMAS].len,
              (const char *)columns[SCHEMAS].bytes);
@@ -84,39 +89,38 @@ static int look(hf__db *db, hf__db_conn *conn, int64_t deadline_us, search *foun
 
     if (status != HF_OK)
         return status;
-    hf__buffer_print(&sql, SEARCH, ((const hf__pg_conn *)conn->native)->pooled ? "true" : "false",
-                     target->search_path != NULL ? "true" : is_named);
+    hf__buffer_print(&sql, SEARCH, target->search_path != NULL ? "true" : is_named,
+                     ((const hf__pg_conn *)conn->native)->pooled ? "true" : "false");
     return run(db, conn, &sql, deadline_us, &(hf__reply){.row = on_search_row, .arg = found}, err);
 }
 
-/* One transaction, so that no client finds half a set. The division fails if another client has made the first set. */
-static int create(hf__db *db, hf__db_conn *conn, int64_t deadline_us, const search *found, hf_error *err)
+/* Creates a set, or makes the separate set that was found the common one. It is one transaction, so that no client
+ * finds half a set. The division fails if another client has been faster. */
+static int establish(hf__db *db, hf__db_conn *conn, int64_t deadline_us, const search *found, hf_error *err)
 {
     hf__buffer sql = {.bytes = NULL};
 
     hf__buffer_print(&sql, "BEGIN;SELECT pg_advisory_xact_lock(hashtext('holdfast_lock'));");
-    if (found->total == 0)
-        hf__buffer_print(&sql, "SELECT 1/(count(*)=0)::int AS is_first_to_create_tables FROM " SETS ";");
-    hf__buffer_print(&sql, "%s;%s;", db->driver->dialect->schema, db->driver->dialect->view);
-    if (found->total > 0)
-        hf__buffer_print(&sql, "COMMENT ON TABLE holdfast_lock IS " SEPARATE ";");
-    if (found->web_roles[0] != '\0')
+    hf__buffer_print(&sql, "SELECT 1/(count(*)=0)::int AS is_first_to_create_tables FROM " SETS " AND %s;",
+                     found->is_named ? "pg_table_is_visible(oid)" : IS_COMMON);
+    if (found->count == 0)
+        hf__buffer_print(&sql, "%s;%s;", db->driver->dialect->schema, db->driver->dialect->view);
+    if (found->count == 0 && found->web_roles[0] != '\0')
         hf__buffer_print(&sql, "REVOKE ALL ON " HF__PG_STORE_TABLES " FROM %s;", found->web_roles);
-    hf__buffer_print(&sql, "COMMIT");
+    hf__buffer_print(&sql, "COMMENT ON TABLE holdfast_lock IS %s;COMMIT", found->is_named ? SEPARATE : "NULL");
     return run(db, conn, &sql, deadline_us, &(hf__reply){.row = NULL}, err);
 }
 
 /* A refusal counts only if no other client has been faster. */
-static int create_and_look(hf__db *db, hf__db_conn *conn, int64_t deadline_us, search *found, hf_error *err)
+static int establish_and_look(hf__db *db, hf__db_conn *conn, int64_t deadline_us, search *found, hf_error *err)
 {
-    bool was_empty = found->total == 0;
-    int  created = create(db, conn, deadline_us, found, err), status;
+    int established = establish(db, conn, deadline_us, found, err), status;
 
-    if (created != HF_OK && created != HF_EREFUSED)
-        return created;
+    if (established != HF_OK && established != HF_EREFUSED)
+        return established;
     if ((status = look(db, conn, deadline_us, found, err)) != HF_OK)
         return status;
-    return found->count > 0 || (was_empty && found->total > 0) ? HF_OK : created;
+    return found->count > 0 ? HF_OK : established;
 }
 
 /* A schema's name may have any character, so the text for E'...' has escapes. */
@@ -140,9 +144,9 @@ static int choose(hf__db *db, const search *found, hf_error *err)
 {
     if (found->count > 1)
         return hf__fail(err, HF_EREFUSED,
-                        "the schemas %.80s each have a set of locks, and their clients do not exclude each other; give "
-                        "all clients the same schema=NAME in their URL, or stop them and drop the other sets' tables "
-                        "(the lock database %s)",
+                        "the schemas %.64s each have a set of locks, whose clients do not exclude each other; give "
+                        "all clients the same schema=NAME, drop the unused sets' tables, or keep a set for the URLs "
+                        "that name it with COMMENT ON TABLE NAME.holdfast_lock IS " SEPARATE " (the lock database %s)",
                         found->schemas, db->url);
     if (found->count == 1 && !found->is_usable)
         return hf__fail(err, HF_EREFUSED,
@@ -155,11 +159,13 @@ static int choose(hf__db *db, const search *found, hf_error *err)
 
 int hf__pg_find_tables(hf__db *db, hf__db_conn *conn, int64_t deadline_us, hf_error *err)
 {
-    search found = {.total = 0};
+    search found = {.count = 0};
     int    status = look(db, conn, deadline_us, &found, err);
 
-    /* A URL that names its schema needs a second round if it has lost the race for the first set. */
-    for (int round = 0; round < 2 && status == HF_OK && found.count == 0 && db->create; round++)
-        status = create_and_look(db, conn, deadline_us, &found, err);
+    /* Once a URL without a schema uses a separate set, all such URLs must, or they would not exclude each other. */
+    bool adopts = found.count == 1 && found.is_adoptable && !found.is_named;
+
+    if (status == HF_OK && db->create && (found.count == 0 || adopts))
+        status = establish_and_look(db, conn, deadline_us, &found, err);
     return status == HF_OK ? choose(db, &found, err) : status;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * Finds the schema that has the store's tables, or creates them. A database has one set of locks for all URLs that name
- * no schema, whatever each role's search_path is. Only a URL that names a schema makes a further set, and a comment on
+ * no schema, whatever each role's search_path is. A URL that names a schema makes a separate set, and a comment on
  * that set's holdfast_lock tells the other URLs to pass it over.
  */
 #ifndef HF_STORES_POSTGRES_TABLES_H

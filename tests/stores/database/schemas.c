@@ -116,7 +116,7 @@ static void several_sets_of_an_earlier_release_are_refused(void **state)
     make_as_released("web");
     make_as_released("batch");
     must_be_refused(url_of("batch", ""), "the schemas web, batch each");
-    must_be_refused(url_of("app", ""), "the schemas web, batch each");
+    must_be_refused(url_of("app", ""), "COMMENT ON TABLE NAME.holdfast_lock IS 'holdfast: separate'");
     assert_true(share_locks(url_of("batch", "?schema=web"), url_of("app", "?options=-csearch_path%3Dweb")));
     db_do("COMMENT ON TABLE batch.holdfast_lock IS 'holdfast: separate'");
     assert_true(share_locks(url_of("app", ""), url_of("batch", "?schema=web")));
@@ -128,6 +128,22 @@ static void a_url_that_names_a_schema_disturbs_no_other(void **state)
     assert_false(share_locks(url_of("web", ""), url_of("app", "?schema=tenant")));
     assert_true(share_locks(url_of("web", ""), url_of("batch", "")));
     must_have_sets("2");
+}
+
+static void a_named_schema_is_separate_also_if_it_comes_first(void **state)
+{
+    (void)state;
+    assert_false(share_locks(url_of("app", "?schema=tenant"), url_of("app", "")));
+    assert_true(share_locks(url_of("app", ""), url_of("batch", "")));
+    must_have_sets("2");
+}
+
+static void a_named_schema_that_a_plain_url_uses_serves_all_plain_urls(void **state)
+{
+    (void)state;
+    assert_true(share_locks(url_of("app", "?schema=public"), url_of("app", "")));
+    assert_true(share_locks(url_of("app", ""), url_of("batch", "?options=-csearch_path%3D%24user")));
+    must_have_sets("1");
 }
 
 /* The role's next client could mean either set. */
@@ -224,6 +240,8 @@ static int run_cases(void)
         cmocka_unit_test_setup(an_earlier_release_with_one_set_is_found, create_schemas),
         cmocka_unit_test_setup(several_sets_of_an_earlier_release_are_refused, create_schemas),
         cmocka_unit_test_setup(a_url_that_names_a_schema_disturbs_no_other, create_schemas),
+        cmocka_unit_test_setup(a_named_schema_is_separate_also_if_it_comes_first, create_schemas),
+        cmocka_unit_test_setup(a_named_schema_that_a_plain_url_uses_serves_all_plain_urls, create_schemas),
         cmocka_unit_test_setup(a_client_stays_with_the_set_that_it_has_found, create_schemas),
         cmocka_unit_test_setup(roles_that_start_at_once_make_one_set, create_schemas),
         cmocka_unit_test_setup(a_pooler_leads_to_a_schema_of_any_name, create_schemas),
