@@ -15,13 +15,16 @@
 
 #define WAIT_MS 2000 /* for a caller that only looks at the mark; a run in progress may write a new one */
 
-static int report(hf_client *client, const char *name, const char *outcome)
+static int report(hf_client *client, const char *name, bool had_mark)
 {
     char *escaped = text_escape(name, strlen(name)), *store = store_describe(client);
     int   code = escaped != NULL && store != NULL ? CODE_OK : log_errno("cannot print the outcome");
 
     if (code == CODE_OK)
-        printf("%s: %s in store %s\n", escaped, outcome, store);
+        printf("%s: %s in store %s\n", escaped, had_mark ? "the mark was removed" : "no mark", store);
+    if (code == CODE_OK && !had_mark)
+        log_message(
+            "a period that was run with --period stays done; to repeat it, add --force to that 'holdfast once'");
     free(escaped);
     free(store);
     return code;
@@ -37,10 +40,9 @@ static int forget(hf_client *client, const struct admin_options *options)
     if (store_is_down(status))
         return log_error(&err);
     const char *name = listed[0] != '\0' ? listed : options->operand;
-    const char *outcome = listed[0] != '\0' ? "the mark was removed" : "no mark";
     status = mark_forget(client, name, WAIT_MS, &err);
     if (status != HF_BUSY)
-        return status == HF_OK ? report(client, name, outcome) : log_error(&err);
+        return status == HF_OK ? report(client, name, listed[0] != '\0') : log_error(&err);
     log_message("%s; the mark stays, so try again when that run has ended", err.text);
     return CODE_BUSY;
 }

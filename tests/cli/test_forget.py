@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: MIT
 """`holdfast break` leaves marks alone, and `holdfast forget` removes them, on the store $HF_STORE (default: SQLite)."""
 
+from datetime import date, timedelta
+
 import pytest
 from conftest import AWAIT_GO, TODAY
 
@@ -23,6 +25,13 @@ def test_forgotten_work_runs_again(box, options):
     for command, codes in ("true", [0, 0]), ("false", [1, 80]), ("true", [0, 0]):
         assert [box.code("once", *options, "--tries=1", box.name, each) for each in (command, "false")] == codes
         assert b"the mark was removed" in box.run("forget", box.name).out
+
+
+def test_forget_says_how_to_repeat_a_named_period(box):
+    period = ("--every", "0 3 * * *", "--period", f"{date.today() - timedelta(days=2)}T03:00", "--zone", "UTC")
+    assert box.code("once", *period, box.name, "true") == 0
+    assert b"add --force" in box.run("forget", box.name).err
+    assert box.code("once", *period, "--force", box.name, "false") == 1
 
 
 @KINDS
