@@ -4,6 +4,7 @@ import time
 
 import pytest
 
+from agent import Agent
 from conftest import AWAIT_GO, HOLDFAST, ONCE, TODAY
 
 PRINT = ("printenv", "HOLDFAST_PERIOD")
@@ -67,7 +68,8 @@ def test_breaking_the_claim_of_a_frozen_run_frees_its_period(sandbox):
 
 def test_a_period_that_is_held_without_the_name_is_shown_and_broken(sandbox):
     period = sandbox.run("once", *TODAY, "n", "-c", "echo $HOLDFAST_MARK; false").out.strip()
-    assert sandbox.code("lock", "--lease", "1h", period) == 0
+    agent = Agent(sandbox)
+    assert agent.call("mutex", names=[period.decode()], derived=1)["status"] == "HF_OK"
     assert len(sandbox.claims("n")) == 1
     assert b" 1 claim removed" in sandbox.run("break", "--yes", "n").out
     assert sandbox.code("once", *TODAY, "-n", "n", "true") == 0
