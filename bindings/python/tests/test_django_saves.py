@@ -5,14 +5,16 @@ import pickle
 import subprocess
 import sys
 import uuid
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from datetime import datetime, timedelta, timezone
 from decimal import Decimal
 from functools import cache
 
 import pytest
+from django.apps.registry import Apps
 from django.conf import settings
 from django.db import models
+from django.db.transaction import atomic
 from django.test.utils import CaptureQueriesContext
 
 import holdfast
@@ -41,12 +43,42 @@ def model():
     return Item
 
 
+@cache
+def special_model():
+    """Only the models of an installed application know their reverse relations."""
+    registry = Apps(["json"])
+
+    class Plain(models.Model):
+        balance = models.IntegerField(default=100)
+
+        class Meta:
+            apps, app_label, db_table = registry, "json", "saved_plain"
+
+    class Special(Plain):
+        owner = models.ForeignKey(Plain, models.CASCADE, null=True, related_name="owned")
+
+        class Meta:
+            apps, app_label, db_table = registry, "json", "saved_special"
+
+    return Special
+
+
 @pytest.fixture
 def items(bank):
     with bank.db.schema_editor() as editor:
         editor.create_model(model())
     yield model().objects.using(bank.db.alias)
     bank.run("DROP TABLE saved_item")
+
+
+@pytest.fixture
+def specials(bank):
+    with bank.db.schema_editor() as editor:
+        editor.create_model(special_model().__base__)
+        editor.create_model(special_model())
+    yield special_model().objects.using(bank.db.alias)
+    bank.run("DROP TABLE saved_special")
+    bank.run("DROP TABLE saved_plain")
 
 
 @pytest.fixture
@@ -64,11 +96,11 @@ def now():
     return datetime.now(timezone.utc if settings.USE_TZ else None)
 
 
-@pytest.mark.parametrize("origin", ["created", "loaded", "cached"])
+@pytest.mark.parametrize("origin", ["created", "created in bulk", "loaded", "cached"])
 @each_dialect
 def test_a_save_that_would_undo_a_change_is_refused(items, locked, origin):
-    item = items.create()
-    item = item if origin == "created" else items.get()
+    item = items.bulk_create([model()(pk=1)])[0] if origin == "created in bulk" else items.create()
+    item = item if origin.startswith("created") else items.get()
     if origin == "cached":
         item._state = pickle.loads(pickle.dumps(item._state))
     items.update(balance=70)
@@ -80,6 +112,59 @@ def test_a_save_that_would_undo_a_change_is_refused(items, locked, origin):
         item.balance -= 5
         item.save()
     assert items.get().balance == 65
+
+
+@each_dialect
+def test_an_upsert_is_checked(bank, items, locked):
+    item = items.create()
+    target = ["id"] if bank.db.features.supports_update_conflicts_with_target else None
+    items.update(balance=70)
+    with locked():
+        items.bulk_create([item], update_conflicts=True, update_fields=["price"], unique_fields=target)
+    with pytest.raises(holdfast.OutdatedObject, match=r"Item.balance"), locked():
+        items.bulk_create([item], update_conflicts=True, update_fields=["balance"], unique_fields=target)
+
+
+@each_dialect
+def test_the_object_of_a_parent_class_is_checked(specials, locked):
+    specials.create()
+    parent = specials.get().plain_ptr
+    specials.update(balance=70)
+    with pytest.raises(holdfast.OutdatedObject, match=r"Plain.balance"), locked():
+        parent.save()
+
+
+@each_dialect
+def test_a_save_may_follow_the_add_of_a_related_manager(specials, locked):
+    owner, member = specials.create(), specials.create()
+    with locked():
+        owner.owned.add(member)
+        member.save()
+    specials.update(owner=member)
+    member.owner = member  # as the rival has done
+    with pytest.raises(holdfast.OutdatedObject, match=r"Special.owner"), locked():
+        member.save()
+
+
+@each_dialect
+def test_a_save_that_was_rolled_back_does_not_count(bank, items, locked):
+    item = items.create()
+
+    def fail_to_save(block, balance):
+        with suppress(KeyError), block:
+            item.balance = balance
+            item.save()
+            item.save()
+            raise KeyError
+
+    fail_to_save(locked(), 90)
+    with locked():
+        item.save()
+        fail_to_save(atomic(bank.db.alias), 80)
+    fail_to_save(locked(), 70)
+    items.update(balance=70)
+    with pytest.raises(holdfast.OutdatedObject, match=r"Item.balance"), locked():
+        item.save()
 
 
 @each_dialect

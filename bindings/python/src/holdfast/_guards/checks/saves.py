@@ -7,11 +7,12 @@ Django keeps no loaded values, so they are noted here. That must begin before th
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable, Collection, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from decimal import Decimal
 from functools import partial, wraps
 from typing import Any, NamedTuple, NoReturn
+from weakref import WeakKeyDictionary, WeakSet
 
 from ..._errors import OutdatedObject, TransactionError
 from ..._native import steady_ns
@@ -21,6 +22,8 @@ from ..support.values import CONSTANTS, are_equal, copy_of, is_time_of_visit
 _ROWS_IN_QUERY = 500
 
 _guards: dict[int, list[int]] = {}  # by the id of a connection: when its guards began
+_uncommitted: WeakKeyDictionary[Any, _Transaction] = WeakKeyDictionary()  # by connection
+_followed: WeakSet[Any] = WeakSet()  # the classes of models and of their relations that are watched
 
 
 class _Loaded(NamedTuple):
@@ -32,6 +35,21 @@ class _Loaded(NamedTuple):
     def __reduce__(self) -> tuple[object, ...]:
         """Another process may have another clock, or no Holdfast."""
         return tuple, ((self.values, {}),)
+
+
+class _Transaction:
+    """What a rollback must take back. Each savepoint begins a new step."""
+
+    def __init__(self) -> None:
+        self.steps: dict[str, int] = {}  # by savepoint
+        self.before: WeakKeyDictionary[Any, dict[int, dict[str, Any]]] = WeakKeyDictionary()  # by state and step
+
+    def take_back(self, first_step: int) -> None:
+        """Without their times, the fields count as older than any lock."""
+        for state, steps in list(self.before.items()):
+            while steps and next(reversed(steps)) >= first_step:
+                (values, times), old = state.holdfast_loaded, steps.popitem()[1]
+                state.holdfast_loaded = _Loaded({**values, **old}, {name: times[name] for name in times.keys() - old})
 
 
 def watch(connection: object) -> Callable[[], None]:
@@ -55,7 +73,8 @@ def listen() -> None:
 
 
 def _listen() -> None:
-    """No signal follows a load or a refresh, and bulk_update() sends none."""
+    """No signal follows a load, a refresh, a write in bulk or the end of a transaction."""
+    from django.db.backends.base.base import BaseDatabaseWrapper
     from django.db.models import signals
     from django.db.models.base import Model
     from django.db.models.query import QuerySet
@@ -63,8 +82,13 @@ def _listen() -> None:
     Model.from_db = classmethod(_noting_load(Model.from_db.__func__))
     Model.refresh_from_db = _noting_refresh(Model.refresh_from_db)
     QuerySet.bulk_update = _checking_update(QuerySet.bulk_update)
+    QuerySet.bulk_create = _checking_creation(QuerySet.bulk_create)
+    BaseDatabaseWrapper.savepoint = _noting_savepoint(BaseDatabaseWrapper.savepoint)
+    BaseDatabaseWrapper.savepoint_rollback = _noting_return(BaseDatabaseWrapper.savepoint_rollback)
+    for name in "commit", "rollback", "close":
+        setattr(BaseDatabaseWrapper, name, _noting_end(getattr(BaseDatabaseWrapper, name), name == "commit"))
     signals.pre_save.connect(_check_save)
-    signals.post_save.connect(_note)
+    signals.post_save.connect(_note_save)
 
 
 # What an object has loaded
@@ -76,6 +100,7 @@ def _noting_load(from_db: Callable[..., Any]) -> Callable[..., Any]:
         instance = from_db(model, db, field_names, values, *args, **kwargs)
         kept = {name: each if type(each) in CONSTANTS else _keep(each) for name, each in zip(field_names, values)}
         instance._state.holdfast_loaded = _Loaded(kept, dict.fromkeys(kept, steady_ns()))
+        _follow_relations(instance)
         return instance
 
     return load
@@ -90,9 +115,9 @@ def _noting_refresh(refresh_from_db: Callable[..., None]) -> Callable[..., None]
     return refresh
 
 
-def _note(instance: Any, update_fields: Collection[str] | None = None, **_: object) -> None:
+def _note(instance: Any, names: Collection[str] | None) -> None:
     values, times = _loaded(instance)
-    new = {field.attname: _keep(vars(instance)[field.attname]) for field in _fields(instance, update_fields)}
+    new = {field.attname: _keep(vars(instance)[field.attname]) for field in _fields(instance, names)}
     instance._state.holdfast_loaded = _Loaded({**values, **new}, {**times, **dict.fromkeys(new, steady_ns())})
 
 
@@ -120,6 +145,106 @@ def _fields(instance: Any, names: Collection[str] | None) -> list[Any]:
     return [field for field in fields if names is None or field.name in names or field.attname in names]
 
 
+# What an object has written
+
+
+def _note_save(
+    instance: Any, using: str | None = None, update_fields: Collection[str] | None = None, **_: object
+) -> None:
+    """An application that sends post_save itself may leave out the other arguments."""
+    from django.db import DEFAULT_DB_ALIAS, connections
+
+    connection, values = connections[using or DEFAULT_DB_ALIAS], _loaded(instance)[0]
+    if connection.in_atomic_block or (connection.connection and not connection.get_autocommit()):
+        transaction = _uncommitted.get(connection) or _uncommitted.setdefault(connection, _Transaction())
+        before = transaction.before.setdefault(instance._state, {}).setdefault(len(transaction.steps), {})
+        for field in _fields(instance, update_fields):
+            before.setdefault(field.attname, values.get(field.attname, ...))
+    _note(instance, update_fields)
+    _follow_relations(instance)
+
+
+def _noting_savepoint(savepoint: Callable[[Any], Any]) -> Callable[[Any], Any]:
+    @wraps(savepoint)
+    def begin(connection: Any) -> Any:
+        if (sid := savepoint(connection)) and (transaction := _uncommitted.get(connection)):
+            transaction.steps.setdefault(sid, len(transaction.steps) + 1)
+        return sid
+
+    return begin
+
+
+def _noting_return(savepoint_rollback: Callable[[Any, str], None]) -> Callable[[Any, str], None]:
+    @wraps(savepoint_rollback)
+    def roll_back(connection: Any, sid: str) -> None:
+        savepoint_rollback(connection, sid)
+        if sid and (transaction := _uncommitted.get(connection)):
+            transaction.take_back(transaction.steps.get(sid, 0))  # an unknown one is older than the first save
+
+    return roll_back
+
+
+def _noting_end(end: Callable[[Any], None], commits: bool) -> Callable[[Any], None]:
+    @wraps(end)
+    def ended(connection: Any) -> None:
+        end(connection)
+        if (transaction := _uncommitted.pop(connection, None)) and not commits:
+            transaction.take_back(0)
+
+    return ended
+
+
+# Relations that load or write without a signal
+
+
+def _is_new(a_class: Any) -> bool:
+    if a_class in _followed:
+        return False
+    _followed.add(a_class)
+    return True
+
+
+def _follow_relations(instance: Any) -> None:
+    if not _is_new(model := instance.__class__):
+        return
+    with suppress(Exception):  # a model may be used before the others are loaded
+        for field in model._meta.get_fields():
+            if field.one_to_one and field.concrete and issubclass(model, field.related_model):
+                _note_parents(type(getattr(model, field.name)))
+            elif field.one_to_many and field.auto_created:
+                _note_additions(type(getattr(instance, field.get_accessor_name())), field.field.name)
+
+
+def _note_parents(descriptor_class: Any) -> None:
+    """Django builds the object of a parent class from the child's values, without a query."""
+    get = descriptor_class.__get__
+    if not _is_new(descriptor_class):
+        return
+
+    def get_and_note(descriptor: object, child: Any, *args: object, **kwargs: object) -> Any:
+        parent = get(descriptor, child, *args, **kwargs)
+        if child is not None and type(parent) in type(child).__mro__[1:] and not _loaded(parent)[0]:
+            parent._state.holdfast_loaded = _Loaded(*_loaded(child))
+        return parent
+
+    descriptor_class.__get__ = get_and_note
+
+
+def _note_additions(manager_class: Any, foreign_key: str) -> None:
+    """add() writes the foreign key with update()."""
+    add = manager_class.add
+    if not _is_new(manager_class):
+        return
+
+    @wraps(add)
+    def add_and_note(manager: object, *objs: Any, **options: object) -> None:
+        add(manager, *objs, **options)
+        for instance in objs:
+            _note_save(instance, instance._state.db, [foreign_key])
+
+    manager_class.add = add_and_note
+
+
 # Saves
 
 
@@ -131,15 +256,36 @@ def _check_save(instance: Any, using: str, update_fields: Collection[str] | None
 def _checking_update(bulk_update: Callable[..., object]) -> Callable[..., object]:
     @wraps(bulk_update)
     def update(queryset: Any, objs: Iterable[Any], fields: Any, *args: object, **kwargs: object) -> object:
-        objs = tuple(objs)
-        for start in range(0, len(objs) if _guards else 0, _ROWS_IN_QUERY):
-            _check(objs[start : start + _ROWS_IN_QUERY], queryset.select_for_update().db, fields)
+        objs, using = tuple(objs), queryset.select_for_update().db
+        _check_many(objs, using, fields)
         count = bulk_update(queryset, objs, fields, *args, **kwargs)
         for instance in objs:
-            _note(instance, fields)
+            _note_save(instance, using, fields)
         return count
 
     return update
+
+
+def _checking_creation(bulk_create: Callable[..., object]) -> Callable[..., object]:
+    @wraps(bulk_create)
+    def create(queryset: Any, objs: Iterable[Any], *args: Any, **kwargs: Any) -> object:
+        options = dict(zip(("batch_size", "ignore_conflicts", "update_conflicts", "update_fields"), args), **kwargs)
+        objs, updated = list(objs), (options.get("update_conflicts") and options.get("update_fields")) or ()
+        using = queryset.select_for_update().db
+        _check_many(objs if updated else (), using, updated)
+        created = bulk_create(queryset, objs, *args, **kwargs)
+        for instance in objs:
+            had_row = (updated or options.get("ignore_conflicts")) and _has_its_key(instance)
+            if instance.pk is not None:  # MySQL returns no keys
+                _note_save(instance, using, updated if had_row else None)
+        return created
+
+    return create
+
+
+def _check_many(instances: Sequence[Any], using: str, names: Collection[str]) -> None:
+    for start in range(0, len(instances) if _guards else 0, _ROWS_IN_QUERY):
+        _check(instances[start : start + _ROWS_IN_QUERY], using, names)
 
 
 def _check(instances: Collection[Any], using: str, names: Collection[str] | None) -> None:
@@ -168,8 +314,7 @@ def _fields_at_risk(instance: Any, using: str, names: Collection[str] | None, si
     from django.db import router
 
     (values, times), own = _loaded(instance), vars(instance)
-    keys = [field.attname for field in instance._meta.concrete_fields if field.primary_key]
-    if instance._state.adding or any(_old_value(instance, name) != own.get(name) for name in keys):
+    if instance._state.adding or not _has_its_key(instance):
         return []
     if using not in (instance._state.db, router.db_for_write(type(instance), instance=instance)):
         return []
@@ -181,6 +326,11 @@ def _fields_at_risk(instance: Any, using: str, names: Collection[str] | None, si
         and not hasattr(own[field.attname], "resolve_expression")
         and not (getattr(field, "generated", False) or getattr(field, "auto_now", False))
     ]
+
+
+def _has_its_key(instance: Any) -> bool:
+    keys = [field.attname for field in instance._meta.concrete_fields if field.primary_key]
+    return all(_old_value(instance, name) == vars(instance).get(name) for name in keys)
 
 
 def _would_undo(instance: Any, field: Any, stored: Any, row: Any) -> bool:
