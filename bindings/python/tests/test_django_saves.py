@@ -147,6 +147,24 @@ def test_a_save_may_follow_the_add_of_a_related_manager(specials, locked):
 
 
 @each_dialect
+def test_a_retry_does_not_debit_twice(items, locked):
+    def debit():
+        item.balance -= 30
+        item.save()
+
+    item = items.create(balance=100)
+    with suppress(KeyError), locked():
+        debit()
+        raise KeyError
+    with pytest.raises(holdfast.OutdatedObject, match="make it twice"), locked():
+        debit()
+    item.refresh_from_db()
+    with locked():
+        debit()
+    assert items.get().balance == 70
+
+
+@each_dialect
 def test_a_save_that_was_rolled_back_does_not_count(bank, items, locked):
     item = items.create()
 
@@ -160,7 +178,7 @@ def test_a_save_that_was_rolled_back_does_not_count(bank, items, locked):
     fail_to_save(locked(), 90)
     with locked():
         item.save()
-        fail_to_save(atomic(bank.db.alias), 80)
+        fail_to_save(atomic(bank.db.alias), 85)
     fail_to_save(locked(), 70)
     items.update(balance=70)
     with pytest.raises(holdfast.OutdatedObject, match=r"Item.balance"), locked():

@@ -120,9 +120,9 @@ class SpringTest {
     }
 
     @Test
-    void anEntityFromBeforeTheLockIsRefused() {
-        var refusal = assertThrows(HoldfastException.class, () -> jpa.call(() -> deposit() + joinAndDeposit()));
-        assertTrue(refusal.getMessage().contains("before the lock"));
+    void aChangeFromBeforeTheLockSurvives() throws Exception {
+        jpa.call(() -> deposit() + joinAndDeposit());
+        assertEquals(2, balance());
     }
 
     @Test

@@ -20,6 +20,7 @@ from ..support.on_import import on_import
 from ..support.values import CONSTANTS, are_equal, copy_of, is_time_of_visit
 
 _ROWS_IN_QUERY = 500
+_AMOUNTS = (int, float, Decimal)
 
 _guards: dict[int, list[int]] = {}  # by the id of a connection: when its guards began
 _uncommitted: WeakKeyDictionary[Any, _Transaction] = WeakKeyDictionary()  # by connection
@@ -50,6 +51,7 @@ class _Transaction:
             while steps and next(reversed(steps)) >= first_step:
                 (values, times), old = state.holdfast_loaded, steps.popitem()[1]
                 state.holdfast_loaded = _Loaded({**values, **old}, {name: times[name] for name in times.keys() - old})
+                state.holdfast_undone = {name: values[name] for name in old if type(values[name]) in _AMOUNTS}
 
 
 def watch(connection: object) -> Callable[[], None]:
@@ -119,6 +121,13 @@ def _note(instance: Any, names: Collection[str] | None) -> None:
     values, times = _loaded(instance)
     new = {field.attname: _keep(vars(instance)[field.attname]) for field in _fields(instance, names)}
     instance._state.holdfast_loaded = _Loaded({**values, **new}, {**times, **dict.fromkeys(new, steady_ns())})
+    for name in new.keys() & _undone(instance):
+        del _undone(instance)[name]
+
+
+def _undone(instance: Any) -> dict[str, Any]:
+    """Return the amounts whose save was rolled back. The object still has them."""
+    return getattr(instance._state, "holdfast_undone", {})
 
 
 def _keep(value: Any) -> object:
@@ -305,6 +314,7 @@ def _check(instances: Collection[Any], using: str, names: Collection[str] | None
         if not (row := found.get(instance.pk) or next(iter(own.values("pk", *columns)), None)):
             _refuse(f"the row of this {type(instance).__name__} has been deleted")
         for field in fields:
+            _refuse_repeated_change(instance, field)
             if _would_undo(instance, field, row[field.attname], own):
                 _refuse(f"{type(instance).__name__}.{field.name} has changed in the database")
 
@@ -348,6 +358,21 @@ def _would_undo(instance: Any, field: Any, stored: Any, row: Any) -> bool:
             not (isinstance(old, (dict, list, tuple, float)) or not isinstance(old, type(stored))) or not row.exists()
         )
     return True
+
+
+def _refuse_repeated_change(instance: Any, field: Any) -> None:
+    """A retry of `balance -= 30` would begin with the amount that the failed try has left in the object."""
+    old, undone, own = (
+        _old_value(instance, field.attname),
+        _undone(instance).get(field.attname),
+        vars(instance)[field.attname],
+    )
+    with suppress(TypeError):  # one of them is no number
+        if own != undone and own - undone == undone - old:
+            raise OutdatedObject(
+                f"{type(instance).__name__}.{field.name} still had a change that was rolled back, so this save would "
+                "make it twice; pass the object as refresh=[...], or load it after the lock"
+            )
 
 
 def _refuse(change: str) -> NoReturn:
