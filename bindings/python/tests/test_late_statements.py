@@ -89,16 +89,23 @@ async def test_a_task_that_outlives_the_block(bank, way, local, name):
 
 
 @through("asyncpg-core", "psycopg-core")
+@pytest.mark.parametrize("last", ["holdfast_close(", "RELEASE SAVEPOINT holdfast_hooks"])
 @in_loop
-async def test_a_task_that_overtakes_the_commit(bank, way, local, name):
-    def start_stray(_connection, _cursor, sql, *_):
-        if sql == "RELEASE SAVEPOINT holdfast_hooks":
-            strays.append(asyncio.ensure_future(run(db, "SELECT nothing")))
+async def test_a_task_that_overtakes_the_commit(bank, way, local, name, last):
+    """Under a plain lock, or with a hook, other tasks run between Holdfast's last statement and the commit."""
 
-    strays = []
-    async with opened(bank, way) as db:
-        event.listen(db.sync_connection, "commit", lambda _: None)
-        event.listen(db.sync_connection, "before_cursor_execute", start_stray)
+    async def stray():
+        await is_due.wait()
+        with suppress(Exception):
+            await run(db, "SELECT nothing")
+
+    is_due = asyncio.Event()
+    task = asyncio.create_task(stray())
+    async with opened(bank, way) as db, local.lock(f"{name}-plain"):
+        hook = "before_cursor_execute" if "hooks" in last else "after_cursor_execute"
+        event.listen(db.sync_connection, hook, lambda _, __, sql, *___: last in sql and is_due.set())
+        if "hooks" in last:
+            event.listen(db.sync_connection, "commit", lambda _: None)
         await local.lock(name).transaction(db)(run)(db, DEPOSIT)
-        assert len(await asyncio.gather(*strays, return_exceptions=True)) == 1
+        await task
     assert bank.balance == 1

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Coroutine, Iterator, Sequence
 from contextlib import AbstractContextManager, ExitStack, closing, contextmanager, nullcontext, suppress
+from contextvars import ContextVar
 from functools import cached_property, partial
 from itertools import chain
 from typing import Any
@@ -35,6 +36,8 @@ from .sqlalchemy_hooks import checking_connection_hooks, run_session_hooks, skip
 _ENDS = ("_commit_impl", "_rollback_impl")
 _TWO_PHASE_ENDS = ("_commit_twophase_impl", "_rollback_twophase_impl")
 _STATEMENTS = ("execute", "scalar", "exec_driver_sql")
+
+_committing: ContextVar[object] = ContextVar("holdfast.committing", default=None)  # a commit may get a task of its own
 
 
 def _wait_for(result: object) -> object:
@@ -157,15 +160,17 @@ def _watching_statements(connection: Any, driver: DriverState) -> Around:
 @contextmanager
 def _refusing_other_tasks(connection: Any) -> Around:
     """Another task's statement could overtake the commit, and its error would make that a silent rollback."""
-    from asyncio import current_task
 
-    def admit(owner: object, execute: Callable[..., object], *args: object, **kwargs: object) -> object:
-        if current_task() is not owner:
+    def admit(execute: Callable[..., object], *args: object, **kwargs: object) -> object:
+        if _committing.get() is not connection:
             raise TransactionError("another task is committing on this connection; give each task its own connection")
         return execute(*args, **kwargs)
 
-    methods = {name: partial(admit, current_task(), getattr(connection, name)) for name in _STATEMENTS}
-    return replacing(connection, methods)
+    token = _committing.set(connection)
+    try:
+        yield from replacing(connection, {name: partial(admit, getattr(connection, name)) for name in _STATEMENTS})
+    finally:
+        _committing.reset(token)
 
 
 def _watching_mysql(connection: Any, driver: DriverState) -> Around:
