@@ -31,7 +31,8 @@ set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_
 if(NOT readme MATCHES "\n```sh\n([^`]+)\n```\n")
   message(FATAL_ERROR "README.md has no example for the shell any more")
 endif()
-file(CONFIGURE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/readme.sh CONTENT "${CMAKE_MATCH_1}\n" @ONLY)
+string(REPLACE "=sqlite: " "=$HOLDFAST_STORE " lines "${CMAKE_MATCH_1}") # the user's own file must stay as it is
+file(CONFIGURE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/readme.sh CONTENT "${lines}\n" @ONLY)
 if(TARGET holdfast_cli)
   hf_test_command(NAME readme-shell
                   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run-readme-shell $<TARGET_FILE:holdfast_cli>
