@@ -269,3 +269,41 @@ with transaction.atomic():
         [sys.executable, "-c", program], capture_output=True, text=True, timeout=PATIENCE, check=False
     )
     assert "OutdatedObject: Migration.name has changed" in done.stderr
+
+
+GENERIC_RELATION = """
+import django, holdfast
+from django.conf import settings
+database = {"ENGINE": "django.db.backends.sqlite3", "NAME": ":memory:"}
+settings.configure(INSTALLED_APPS=["django.contrib.contenttypes", "holdfast.django"], DATABASES={"default": database})
+django.setup()
+from django.contrib.contenttypes import fields
+from django.core.management import call_command
+from django.db import connection, models, transaction
+
+class Tag(models.Model):
+    content_type = models.ForeignKey("contenttypes.ContentType", models.CASCADE, null=True)
+    object_id = models.IntegerField(null=True)
+    target = fields.GenericForeignKey()
+    class Meta: app_label = "contenttypes"
+
+class Post(models.Model):
+    tags = fields.GenericRelation(Tag)
+    class Meta: app_label = "contenttypes"
+
+call_command("migrate", verbosity=0)
+with connection.schema_editor() as editor:
+    editor.create_model(Tag)
+    editor.create_model(Post)
+post, tag = Post.objects.create(), Tag.objects.create()
+with transaction.atomic():
+    holdfast.lock_in(connection, "post")
+    post.tags.add(tag)
+    tag.save()
+print(post.tags.count())
+"""
+
+
+def test_a_save_may_follow_the_add_of_a_generic_relation():
+    """It needs an installed application, and so a process of its own."""
+    assert subprocess.check_output([sys.executable, "-B", "-c", GENERIC_RELATION], text=True, timeout=120) == "1\n"

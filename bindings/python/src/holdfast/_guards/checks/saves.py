@@ -222,6 +222,9 @@ def _follow_relations(instance: Any) -> None:
                 _note_parents(type(getattr(model, field.name)))
             elif field.one_to_many and field.auto_created:
                 _note_additions(type(getattr(instance, field.get_accessor_name())), field.field.name)
+            elif field.one_to_many:  # a GenericRelation
+                keys = field.content_type_field_name, field.object_id_field_name
+                _note_additions(type(getattr(instance, field.name)), *keys)
 
 
 def _note_parents(descriptor_class: Any) -> None:
@@ -239,7 +242,7 @@ def _note_parents(descriptor_class: Any) -> None:
     descriptor_class.__get__ = get_and_note
 
 
-def _note_additions(manager_class: Any, foreign_key: str) -> None:
+def _note_additions(manager_class: Any, *foreign_key: str) -> None:
     """add() writes the foreign key with update()."""
     add = manager_class.add
     if not _is_new(manager_class):
@@ -249,7 +252,7 @@ def _note_additions(manager_class: Any, foreign_key: str) -> None:
     def add_and_note(manager: object, *objs: Any, **options: object) -> None:
         add(manager, *objs, **options)
         for instance in objs:
-            _note_save(instance, instance._state.db, [foreign_key])
+            _note_save(instance, instance._state.db, foreign_key)
 
     manager_class.add = add_and_note
 
