@@ -142,7 +142,7 @@ static void tell_of_overlap(const struct targets *targets)
                 left_ms > 0 ? ", for at most " : "", left_ms > 0 ? left : "");
 }
 
-/* Whoever breaks a free name may have meant its mark. */
+/* A user who breaks a free name may have meant its mark. */
 static void tell_of_mark(const struct breaking *breaking)
 {
     char name[HF_NAME_MAX + 1];
