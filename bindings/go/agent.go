@@ -20,7 +20,7 @@ const pipeRoom = 512
 
 var errAgentTooOld = errors.New("too old; install the command holdfast of this client's release")
 
-// An agent is one process of "holdfast serve", which docs/internals/protocol.md describes. It has a goroutine that
+// An agent is one process of "holdfast serve", which cli/serve/protocol.md describes. It has a goroutine that
 // writes the requests, one that reads the replies, and the timer of heartbeat.go. None of them runs the application's
 // code.
 type agent struct {

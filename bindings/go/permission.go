@@ -10,7 +10,7 @@ import (
 )
 
 // A permission says whether the work of LockIn may write protected rows on MySQL. Its values are those of PERMITS in
-// docs/internals/transaction-locks.md.
+// src/transaction/transaction-locks.md.
 type permission int
 
 const (

@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 )
 
-// The stored forms of a result, which all languages share. docs/internals/formats.md describes them.
+// The stored forms of a result, which all languages share. src/stores/formats.md describes them.
 const (
 	resultMax = 65536 // in a store; a database has no such limit
 	resultTag = "\x1eholdfast:"

@@ -76,7 +76,7 @@ func Transact[T any](ctx context.Context, store *Store, db Database[T], names []
 //
 // A result from another language may be JSON. A []byte then gets the JSON text, and a string gets a JSON string without
 // its quotes, or "" for null. Python's decimals, UUIDs and times, and Node's dates, arrive as objects such as
-// {"holdfast:decimal": "19.90"}, which fit a struct with that tag or a json.RawMessage. docs/internals/formats.md lists
+// {"holdfast:decimal": "19.90"}, which fit a struct with that tag or a json.RawMessage. src/stores/formats.md lists
 // them. On MySQL, a result must be smaller than half of max_allowed_packet, because it is sent in hexadecimal.
 func TransactResult[T, R any](ctx context.Context, store *Store, db Database[T], names []string,
 	work func(ctx context.Context, tx T) (R, error), options ...Option) (R, error) {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* A child process that speaks the agent's protocol (docs/internals/protocol.md), with the replies that it has sent. */
+/* A child process that speaks the agent's protocol (cli/serve/protocol.md), with the replies that it has sent. */
 #ifndef CLI_SELF_TEST_PEER_H
 #define CLI_SELF_TEST_PEER_H
 

@@ -13,7 +13,7 @@
 
 #define DAY_MS INT64_C(86400000)
 
-/* A result with this tag is an error in the clients of every release; see docs/internals/formats.md. */
+/* A result with this tag is an error in the clients of every release; see src/stores/formats.md. */
 static const char cut_result[] = "\x1eholdfast:lost\nit was cut at 64 KiB";
 
 /* A periodic call belongs to the time when it began, even if it then had to wait for a connection or a new agent. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* One line of the application, parsed and checked. docs/internals/protocol.md describes its members. */
+/* One line of the application, parsed and checked. cli/serve/protocol.md describes its members. */
 #ifndef CLI_SERVE_REQUEST_H
 #define CLI_SERVE_REQUEST_H
 

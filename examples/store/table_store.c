@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * Mutexes with leases and fences for the processes of one machine, in a file that holds a table of grants.
- * docs/internals/writing-a-store.md explains the interface. For real work use sqlite:, which has every kind of lock.
+ * src/stores/writing-a-store.md explains the interface. For real work use sqlite:, which has every kind of lock.
  *
  * Each request opens the file, locks it with flock() and maps it. So threads exclude each other as processes do, and
  * the kernel unlocks the file if a process dies. Waiters are not recorded: they poll.

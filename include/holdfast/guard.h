@@ -57,7 +57,7 @@ HF_API const char *hf_guard_replacement(size_t index);
  *  "complete"  key, result             optional: adds a result to that mark, and restarts keep_ms
  *
  * On PostgreSQL and MySQL, two statements enclose the work, and also notice a commit or a rollback inside it. Their
- * arguments and answers are ASCII, and docs/internals/sql.md describes them.
+ * arguments and answers are ASCII, and src/transaction/statements.md describes them.
  *
  *  "open"      nonce, stamps, key, request, keep_ms, wait_ms   guards, marks, or both; says whether the work is to run
  *  "close"     nonce, key, result                              just before the commit
@@ -75,7 +75,7 @@ HF_API const char *hf_guard_replacement(size_t index);
  * A transaction lock (docs/guide/transaction-lock.md) needs no store. On SQLite, "lock" takes a digest and stamps.
  *
  *  "lock"                    names, wait_ms   locks one name, or a list, until the transaction ends
- *  "begin_work", "end_work"                   a lock with a proof; see docs/internals/transaction-locks.md
+ *  "begin_work", "end_work"                   a lock with a proof; see src/transaction/transaction-locks.md
  *
  * On MySQL, take-over (docs/operation/take-over.md) needs these:
  *

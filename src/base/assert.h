@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Assertions of the rules in ARCHITECTURE.md and docs/internals/threads.md. Debug and sanitizer builds define
+ * Assertions of the rules in ARCHITECTURE.md and src/threads.md. Debug and sanitizer builds define
  * HF_ASSERTS. Other builds compile each condition, but do not evaluate it.
  */
 #ifndef HF_BASE_ASSERT_H

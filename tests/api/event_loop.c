@@ -266,7 +266,7 @@ static void many_waits_on_one_thread(void **state)
         assert_status(HF_OK, hf_acquire_start(locks[i], HF_FOREVER, record_outcome, &all[i]));
     }
     /* The threads do not grow with the waits. Each client of Kubernetes may have all of those in
-     * docs/internals/threads.md. */
+     * src/threads.md. */
     assert_true(threads_running() <= threads + (store_is("kubernetes:") ? 2 * 24 : 20));
     for (int i = 0; i < N; i++)
         must_release(held[i]);

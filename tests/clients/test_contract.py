@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The safety rules of docs/internals/protocol.md hold for each client, and each rule is needed."""
+"""The safety rules of cli/serve/protocol.md hold for each client, and each rule is needed."""
 import shutil
 import subprocess
 from concurrent.futures import ThreadPoolExecutor

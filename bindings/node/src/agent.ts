@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-/** The waits and leases of one `holdfast serve`, under the safety rules of docs/internals/protocol.md. */
+/** The waits and leases of one `holdfast serve`, under the safety rules of cli/serve/protocol.md. */
 import { closeSync, openSync } from 'node:fs';
 import { Channel } from './channel';
 import { HoldfastError, type ErrorCode } from './error';

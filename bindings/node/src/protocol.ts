@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-/** The messages of docs/internals/protocol.md. */
+/** The messages of cli/serve/protocol.md. */
 import { HoldfastError, type ErrorCode } from './error';
 
 /** Which members a reply has depends on its request and its status. */

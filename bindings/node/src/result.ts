@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-/** The stored form of a result, which all languages share; see docs/internals/formats.md. */
+/** The stored form of a result, which all languages share; see src/stores/formats.md. */
 import { types } from 'node:util';
 import { HoldfastError } from './error';
 import { readJson, readTypedJson, stringify, Unfaithful, writeJson } from './json';

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""A guarded transaction on a driver that Holdfast does not know. It sends the statements of docs/internals/sql.md.
+"""A guarded transaction on a driver that Holdfast does not know. It follows src/transaction/statements.md.
 
 The database needs Holdfast's schema. SQLite has no such routines, so on SQLite begin the transaction with the guard's
 statement of docs/reference/guards.md, and give that statement `lock.stamp`.

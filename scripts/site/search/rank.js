@@ -8,8 +8,8 @@ const FIELDS = { page: 1, heading: 1.5, links: 1, text: 1 };
 // Most readers want to use today's Holdfast, so these pages come first only if they fit much better.
 const WEIGHTS = [
   [/^repository\/CHANGELOG/, 0.55],
-  [/^(internals\/|repository\/(ARCHITECTURE|CONTRIBUTING|RELEASING|bench)|reference\/bench)/, 0.65],
-  [/^repository\/(src|bindings\/java\/(core|spring-boot-starter))\//, 0.65],
+  [/^(repository\/(ARCHITECTURE|CONTRIBUTING|RELEASING|bench)|reference\/bench)/, 0.65],
+  [/^repository\/(src|cli|bindings\/java\/(core|spring-boot-starter))\//, 0.65],
   [/^(man\/|repository\/|index|guide\/migration)/, 0.8],
 ];
 // A long table explains each of its codes as well as a short one does, so its length (b) does not count.

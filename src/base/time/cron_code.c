@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* See cron_code.h. Clients of all versions must agree on these bits, which docs/internals/formats.md lists. */
+/* See cron_code.h. Clients of all versions must agree on these bits, which src/jobs/formats.md lists. */
 #include "base/time/cron_code.h"
 
 #include <stdlib.h>

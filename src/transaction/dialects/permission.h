@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* holdfast_begin_work and holdfast_end_work on MySQL. The protocol is in docs/internals/transaction-locks.md. */
+/* holdfast_begin_work and holdfast_end_work on MySQL. The protocol is in src/transaction/transaction-locks.md. */
 #ifndef HF_TRANSACTION_PERMISSION_H
 #define HF_TRANSACTION_PERMISSION_H
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * A scope is the part of a transaction between the opening and the close. This has its state, the steps that each
- * dialect provides, and the arguments and answers of the routines (docs/internals/sql.md).
+ * dialect provides, and the arguments and answers of the routines (src/transaction/statements.md).
  */
 #ifndef HF_TRANSACTION_SCOPE_H
 #define HF_TRANSACTION_SCOPE_H

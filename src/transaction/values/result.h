@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The stored form of a result, with the tags that all languages share. See "Results" in docs/internals/formats.md. */
+/* The stored form of a result, with the tags that all languages share. See "Results" in src/stores/formats.md. */
 #ifndef HF_TRANSACTION_RESULT_H
 #define HF_TRANSACTION_RESULT_H
 

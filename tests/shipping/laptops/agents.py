@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Speaks docs/internals/protocol.md to the agent for Windows, or to that for Linux."""
+"""Speaks cli/serve/protocol.md to the agent for Windows, or to that for Linux."""
 import functools
 import itertools
 import json

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-/** A transaction lock on MySQL, as docs/internals/transaction-locks.md describes it. */
+/** A transaction lock on MySQL, as src/transaction/transaction-locks.md describes it. */
 import { hasCode } from '../error';
 import { connectionOf } from '../sql/connection';
 import { seal } from '../sql/part';

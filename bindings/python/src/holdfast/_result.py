@@ -2,7 +2,7 @@
 """The stored form of a job's result.
 
 Bytes are stored as they are, so the command and C share them. Anything else follows a tag.
-docs/internals/formats.md describes the format, and tests/clients/vectors/results.json has examples.
+src/stores/formats.md describes the format, and tests/clients/vectors/results.json has examples.
 """
 
 from __future__ import annotations
@@ -93,7 +93,7 @@ class Outcome:
         A result is bytes or a JSON value, of at most 64 KiB. It may also hold tuples, UUIDs, decimals, dates and times.
         It comes back as it went in, with two exceptions: a subclass such as OrderedDict becomes its base class, and a
         time zone becomes its offset from UTC. The clients of other languages read the same stored format, which
-        docs/internals/formats.md describes.
+        src/stores/formats.md describes.
 
         Any other result, such as a set or a dataclass, cannot be stored, so convert it first. Otherwise `once_in()`
         rolls the work back, and raises InvalidArgument, which names the field. `once()` still marks the work as done,

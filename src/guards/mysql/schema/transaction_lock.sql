@@ -1,4 +1,4 @@
--- Transaction locks, which need no store: see docs/internals/transaction-locks.md.
+-- Transaction locks, which need no store: see src/transaction/transaction-locks.md.
 --
 -- A call with a tag has a record in @holdfast_works: the tag, its first digest, 19 digits of what it wrote into that row's
 -- `uses`, and 10 of its database's checksum. Its permission is an entry [TAG,DIGESTS] in @holdfast_passed. @holdfast_saved

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * A record as a Lease object. The record is an annotation, and `spec` tells client-go's leader election whether the
- * name is held. Pure computation. docs/internals/formats.md describes the fields.
+ * name is held. Pure computation. src/stores/kubernetes/formats.md describes the fields.
  */
 #ifndef HF_KUBERNETES_LEASE_OBJECT_H
 #define HF_KUBERNETES_LEASE_OBJECT_H

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* A record as JSON in printable ASCII. docs/internals/formats.md describes it. */
+/* A record as JSON in printable ASCII. src/stores/kubernetes/formats.md describes it. */
 #ifndef HF_RECORD_FORMAT_H
 #define HF_RECORD_FORMAT_H
 

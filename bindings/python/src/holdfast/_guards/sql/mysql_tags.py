@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The statements around the work under a lock on MySQL. docs/internals/transaction-locks.md has their rules."""
+"""The statements around the work under a lock on MySQL. src/transaction/transaction-locks.md has their rules."""
 
 from __future__ import annotations
 

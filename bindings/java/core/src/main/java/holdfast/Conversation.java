@@ -21,7 +21,7 @@ import java.util.concurrent.ScheduledFuture;
 import java.util.function.Consumer;
 
 /**
- * The conversation with one agent, which docs/internals/protocol.md describes: its requests, its leases and their
+ * The conversation with one agent, which cli/serve/protocol.md describes: its requests, its leases and their
  * pings. Only platform threads take this object's monitor, and after it that of the {@link AgentProcess}. An
  * application's thread goes through {@link Agent}, which sees to that.
  */

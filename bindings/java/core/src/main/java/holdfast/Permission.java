@@ -11,7 +11,7 @@ import java.util.List;
 /**
  * What one call or one transaction has put into MySQL's variable {@code @holdfast_passed}, which is the permission to
  * write to protected tables. Neither a commit nor a rollback resets that variable, so this class does, with the steps
- * of docs/internals/transaction-locks.md. On PostgreSQL it stays empty.
+ * of src/transaction/transaction-locks.md. On PostgreSQL it stays empty.
  */
 final class Permission {
     private static final String NONE = "-";

@@ -7,7 +7,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import java.util.Arrays;
 
 /**
- * The stored form of a result, which all languages share; see docs/internals/formats.md. A value that cannot be stored
+ * The stored form of a result, which all languages share; see src/stores/formats.md. A value that cannot be stored
  * or read gives an IllegalArgumentException, which {@link Codec} reports.
  */
 final class Results {
