@@ -2,7 +2,7 @@
 
 package holdfast
 
-// The names and help texts are those of src/core/api/metrics.c.
+// The names and help texts are those of src/api/metrics.c.
 
 const (
 	metricPrefix    = "holdfast_client_"

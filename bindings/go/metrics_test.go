@@ -139,7 +139,7 @@ func TestMetricsOfALazyStoreInAnOutage(t *testing.T) {
 }
 
 func TestMetricsHaveEachFamilyOfTheLibrary(t *testing.T) {
-	source, text := string(readFromCheckout(t, "src/core/api/metrics.c")), Metrics().String()
+	source, text := string(readFromCheckout(t, "src/api/metrics.c")), Metrics().String()
 	families := regexp.MustCompile(`put_\w+\(&?out, "(\w+)",[^;]*"([A-Z][^"]+\.)"\);`).FindAllStringSubmatch(source, -1)
 	if len(families) < 15 {
 		t.Fatalf("found only %q", families)

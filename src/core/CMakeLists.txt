@@ -9,6 +9,4 @@ target_sources(holdfast_objects PRIVATE
   machines/acquire.c machines/claim_steps.c machines/job_acquire.c machines/job_edit.c machines/job_past.c
   machines/job_steps.c machines/job_zone.c machines/patience.c machines/release.c machines/rounds.c machines/wait_status.c
   drivers/acquire_blocking.c drivers/all.c drivers/detach.c drivers/job_admin.c drivers/renewer.c drivers/series.c
-  drivers/worker.c
-  api/admin.c api/async.c api/forget.c api/handle.c api/locking.c api/metrics.c api/once.c api/open.c api/stats.c
-  api/store_file.c api/tokens.c)
+  drivers/worker.c)

@@ -3,5 +3,4 @@ target_sources(holdfast_objects PRIVATE
   timetables/pairing.c timetables/time_union.c timetables/timetable.c
   timeline/history.c timeline/timeline.c
   reports/due.c reports/gaps.c reports/hosts.c reports/list.c reports/state.c reports/trailing.c
-  latch/input.c latch/latch.c latch/survey.c
-  api/handle.c api/latch.c api/reports.c)
+  latch/input.c latch/latch.c latch/survey.c)

@@ -2,8 +2,8 @@
 /* See hooked_store.h. */
 #include "hooked_store.h"
 
+#include "api/open.h"
 #include "base/time/clock.h"
-#include "core/api/open.h"
 
 extern const hf_store_ops hf__memory_ops;
 

@@ -2,7 +2,7 @@
 /* hf_complete(), hf_detach() and hf_attach() beside failures, renewals and older stores. */
 #include <string.h>
 
-#include "core/api/open.h"
+#include "api/open.h"
 #include "hooked_store.h"
 
 #define LEASE_MS 30000

@@ -8,8 +8,8 @@
 #include <string.h>
 #include <time.h>
 
+#include "api/open.h"
 #include "base/time/clock.h"
-#include "core/api/open.h"
 #include "lib/apitest.h"
 
 #define NEW_YEAR_S INT64_C(1798758000) /* 2027-01-01 00:00 in Berlin */

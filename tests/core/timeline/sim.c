@@ -7,9 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/open.h"
 #include "base/id.h"
 #include "base/time/clock.h"
-#include "core/api/open.h"
 #include "core/client/client.h"
 #include "core/timeline/net.h"
 

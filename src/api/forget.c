@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: MIT */
 /* hf_forget() and hf_force() take the name as a plain mutex, and remove the mark during that grant (contract 30). */
-#include "core/api/forget.h"
+#include "api/forget.h"
 
 #include <poll.h>
 #include <sys/param.h>
 
+#include "api/handle.h"
 #include "base/error.h"
 #include "base/id.h"
 #include "base/time/clock.h"
-#include "core/api/handle.h"
 #include "core/client/call.h"
 #include "core/client/client.h"
 #include "core/client/lock.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Creating and freeing lock handles. All options are validated here. */
-#include "core/api/handle.h"
+#include "api/handle.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

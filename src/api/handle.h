@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* Creating and checking handles, for the other public functions. */
-#ifndef HF_CORE_API_HANDLE_H
-#define HF_CORE_API_HANDLE_H
+#ifndef HF_API_HANDLE_H
+#define HF_API_HANDLE_H
 
 #include <holdfast/store.h>
 

@@ -1,17 +1,17 @@
 /* SPDX-License-Identifier: MIT */
 /* Administration: the listings, hf_break() and hf_check(). */
-#include "core/api/admin.h"
+#include "api/admin.h"
 
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "api/forget.h"
 #include "base/error.h"
 #include "base/id.h"
 #include "base/name.h"
 #include "base/options.h"
 #include "base/time/clock.h"
-#include "core/api/forget.h"
 #include "core/client/call.h"
 #include "core/client/client.h"
 #include "core/client/scan.h"

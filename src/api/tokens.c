@@ -2,8 +2,8 @@
 /* Lock here, unlock there: hf_detach() and hf_attach(). */
 #include <inttypes.h>
 
+#include "api/handle.h"
 #include "base/error.h"
-#include "core/api/handle.h"
 #include "core/client/client.h"
 #include "core/client/lock.h"
 #include "core/drivers/detach.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* The check with which each administrative function begins. */
-#ifndef HF_CORE_API_ADMIN_H
-#define HF_CORE_API_ADMIN_H
+#ifndef HF_API_ADMIN_H
+#define HF_API_ADMIN_H
 
 #include <holdfast.h>
 

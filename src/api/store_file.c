@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* Any doubt about the file is an error, because the local default would let a second holder in. The file may have a
  * password anywhere, so no message quotes it. */
-#include "core/api/store_file.h"
+#include "api/store_file.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* The non-blocking functions. Each validates its arguments and passes the call to the worker. */
-#include "core/api/handle.h"
+#include "api/handle.h"
 #include "core/client/client.h"
 #include "core/client/lock.h"
 #include "core/drivers/all.h"

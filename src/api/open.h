@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* Clients without threads, for tests on a virtual clock. */
-#ifndef HF_CORE_API_OPEN_H
-#define HF_CORE_API_OPEN_H
+#ifndef HF_API_OPEN_H
+#define HF_API_OPEN_H
 
 #include <holdfast.h>
 

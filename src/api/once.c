@@ -3,12 +3,12 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "api/handle.h"
 #include "base/error.h"
 #include "base/name.h"
 #include "base/options.h"
 #include "base/sha256.h"
 #include "base/time/clock.h"
-#include "core/api/handle.h"
 #include "core/client/client.h"
 #include "core/client/lock.h"
 #include "core/client/once.h"

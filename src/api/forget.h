@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* The removal of a retired job. */
-#ifndef HF_CORE_FORGET_H
-#define HF_CORE_FORGET_H
+#ifndef HF_API_FORGET_H
+#define HF_API_FORGET_H
 
 #include <holdfast.h>
 

@@ -3,9 +3,9 @@
 #include <inttypes.h>
 #include <utlist.h>
 
+#include "api/handle.h"
 #include "base/error.h"
 #include "base/time/clock.h"
-#include "core/api/handle.h"
 #include "core/client/client.h"
 #include "core/client/lock.h"
 #include "core/drivers/acquire_blocking.h"

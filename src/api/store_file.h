@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* The file in which a machine names its store. hf_read_store_file() reads it. */
-#ifndef HF_CORE_STORE_FILE_H
-#define HF_CORE_STORE_FILE_H
+#ifndef HF_API_STORE_FILE_H
+#define HF_API_STORE_FILE_H
 
 #include <holdfast.h>
 

@@ -2,8 +2,8 @@
 /* The public functions that list jobs, their runs and their gaps, and that check whether a job is late. */
 #include <string.h>
 
+#include "api/admin.h"
 #include "base/error.h"
-#include "core/api/admin.h"
 #include "jobs/reports/due.h"
 #include "jobs/reports/gaps.h"
 #include "jobs/reports/list.h"

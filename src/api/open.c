@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* hf_open() and hf_close(): the order in which the store and the client's threads start and stop. */
-#include "core/api/open.h"
+#include "api/open.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -11,6 +11,7 @@
 #include <unistd.h>
 #include <utlist.h>
 
+#include "api/store_file.h"
 #include "base/error.h"
 #include "base/id.h"
 #include "base/io/file.h"
@@ -23,7 +24,6 @@
 #include "base/url/url.h"
 #include "base/url/url_options.h"
 #include "base/url/url_paste.h"
-#include "core/api/store_file.h"
 #include "core/client/callbacks.h"
 #include "core/client/client.h"
 #include "core/client/schedule.h"

@@ -5,12 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/handle.h"
 #include "base/error.h"
 #include "base/name.h"
 #include "base/options.h"
 #include "base/threads/thread.h"
 #include "base/time/clock.h"
-#include "core/api/handle.h"
 #include "core/client/client.h"
 #include "core/client/lock.h"
 #include "core/drivers/worker.h"

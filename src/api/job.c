@@ -2,8 +2,8 @@
 /* What a job's handle tells observers: hf_once_set_exit() and hf_once_expect(). */
 #include <string.h>
 
+#include "api/handle.h"
 #include "base/error.h"
-#include "core/api/handle.h"
 #include "core/client/client.h"
 #include "core/client/lock.h"
 #include "core/client/once.h"
