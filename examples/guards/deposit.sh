@@ -12,7 +12,7 @@ SELECT split_part(holdfast_open(:'nonce', :'stamp', :'hex_key', '-', 10000000000
 SELECT :'state' = 'run' AS undone, :'state' NOT IN ('run', 'done', 'bare') AS refused \gset
 \if :refused
     \warn the mark of :'key' has the state :'state'
-    DO $$ BEGIN RAISE 'nothing was deposited; see src/transaction/statements.md'; END $$;
+    DO $$ BEGIN RAISE 'nothing was deposited; see docs/reference/guards.md'; END $$;
 \elif :undone
     SELECT balance FROM account WHERE id = 1 \gset
     UPDATE account SET balance = :balance + 10 WHERE id = 1;

@@ -12,7 +12,7 @@
 # than LIMIT seconds, it makes OLD writable again and fails. The default of 7 seconds suits the default lease. The
 # promotion is never undone, because both servers might then take writes.
 #
-# Afterwards, make the clients' URL lead to NEW. See docs/stores/databases.md#switchovers.
+# Afterwards, make the clients' URL lead to NEW. See README.md.
 #
 # shellcheck disable=SC2015 # in "A && B || C", C is meant to run if A or B fails
 # shellcheck disable=SC2086 # OLD and NEW are several words

@@ -13,7 +13,7 @@
 # than LIMIT seconds, it makes OLD writable again and fails. The default of 7 seconds suits the default lease. The
 # promotion is never undone, because both servers might then take writes.
 #
-# Afterwards, make the clients' URL lead to NEW. See docs/stores/databases.md#switchovers.
+# Afterwards, make the clients' URL lead to NEW. See README.md.
 #
 # shellcheck disable=SC2015 # in "A && B || C", C is meant to run if A or B fails
 set -e

@@ -15,7 +15,7 @@
 # Sentinel has given up, and ignores Ctrl-C meanwhile. If it sees neither, the old master goes on refusing writes,
 # because there may be a new master.
 #
-# See docs/stores/redis.md#switchovers.
+# See README.md.
 #
 # shellcheck disable=SC2015 # in "A && B || C", C is meant to run if A or B fails
 set -e

@@ -23,7 +23,7 @@ def take(buffer, size_of):
 
 
 class Protocol:
-    UNAVAILABLE = FULL = ()  # see "Temporary and permanent errors" in docs/stores/README.md
+    UNAVAILABLE = FULL = ()  # see "Temporary and permanent errors" in src/stores/writing-a-store.md
 
     @staticmethod
     def unknown(random):
