@@ -15,7 +15,7 @@
 #include "core/client/call.h"
 #include "core/client/client.h"
 #include "core/client/scan.h"
-#include "core/drivers/job_admin.h"
+#include "jobs/admin/periods.h"
 
 int hf__target_check(const hf_client *client, const char *name, hf_error *err)
 {

@@ -17,7 +17,7 @@
 #include "core/grants/forced_claim.h"
 #include "core/grants/held_grant.h"
 #include "core/machines/release.h"
-#include "core/values/job.h"
+#include "jobs/runs/state.h"
 
 #define RETRY_MS 100
 
@@ -40,7 +40,7 @@ static int64_t plain_lease_ms(const forget *f)
 {
     int64_t lease_ms = hf__lock_lease_ms(f->once);
 
-    return f->keeps_name && f->once->calendar == NULL && lease_ms < f->once->client->watchdog_ms ? lease_ms : 0;
+    return f->keeps_name && f->once->extension == NULL && lease_ms < f->once->client->watchdog_ms ? lease_ms : 0;
 }
 
 static int take_plain(const forget *f, hf_lock **mutex, const char *name)
@@ -136,7 +136,7 @@ static int forget_name(const forget *f)
 /* A job's mark stays while a run of another period keeps the caller from running this one. */
 static int forget_period(const forget *f)
 {
-    hf__period current = hf__lock_period(f->once);
+    hf__period current = hf__job_current_period(hf__job_handle_of(f->once));
     hf_period  period;
     hf_lock   *of_period = NULL, *of_name = NULL;
     int        status;
@@ -149,7 +149,7 @@ static int forget_period(const forget *f)
         status = remove_mark(f, of_period);
     if (status == HF_OK) {
         hf__client_lock(f->once->client);
-        f->once->forgotten_ms = current.start_ms;
+        hf__job_handle_of(f->once)->forgotten_ms = current.start_ms;
         hf__client_unlock(f->once->client);
     }
     hf_free(of_name);
@@ -171,7 +171,7 @@ static int check_and_forget(forget *f, int64_t wait_ms)
     hf__forced_claim_release(lock);
     hf__client_unlock(lock->client);
     f->until_us = hf__after_ms(hf__now_us(), wait_ms);
-    return lock->calendar != NULL ? forget_period(f) : forget_name(f);
+    return lock->extension != NULL ? forget_period(f) : forget_name(f);
 }
 
 /* The retries need an error to look at, also if the caller has none. */

@@ -1,13 +1,31 @@
 /* SPDX-License-Identifier: MIT */
-/* What a job's handle tells observers: hf_once_set_exit() and hf_once_expect(). */
+/* The functions that only a job's handle has: hf_once_period(), hf_once_set_exit() and hf_once_expect(). */
 #include <string.h>
 
 #include "api/handle.h"
 #include "base/error.h"
 #include "core/client/client.h"
-#include "core/client/lock.h"
-#include "core/client/once.h"
 #include "jobs/reports/state.h"
+#include "jobs/runs/entry.h"
+#include "jobs/runs/state.h"
+
+int hf_once_period(hf_lock *lock, hf_period *period)
+{
+    hf__period found;
+    int        status = hf__lock_check(lock, NULL);
+
+    if (status != HF_OK)
+        return status;
+    if (lock->extension == NULL || period == NULL)
+        return HF_EINVALID;
+    hf__client_lock(lock->client);
+    found = hf__job_handle_of(lock)->period;
+    hf__client_unlock(lock->client);
+    if (found.label[0] == '\0')
+        found = hf__job_current_period(hf__job_handle_of(lock));
+    hf__job_describe_period(period, lock->name, &found);
+    return HF_OK;
+}
 
 int hf_once_set_exit(hf_lock *lock, int code, int signal_number)
 {
@@ -15,11 +33,11 @@ int hf_once_set_exit(hf_lock *lock, int code, int signal_number)
 
     if (status != HF_OK)
         return status;
-    if (lock->calendar == NULL || code < 0 || code > UINT8_MAX || signal_number < 0 || signal_number > UINT8_MAX)
+    if (lock->extension == NULL || code < 0 || code > UINT8_MAX || signal_number < 0 || signal_number > UINT8_MAX)
         return HF_EINVALID;
     hf__client_lock(lock->client);
-    if (lock->entry != NULL) {
-        hf_run *run = &lock->entry->once->run->entry.run;
+    if (hf__job_handle_of(lock)->entry != NULL) {
+        hf_run *run = hf__job_entry_run(hf__job_handle_of(lock)->entry);
         run->exit_code = signal_number == 0 ? code : -1;
         run->signal_number = signal_number;
     }
@@ -66,11 +84,11 @@ int hf_once_expect(hf_lock *lock, hf_error *err)
 
     if (status != HF_OK)
         return status;
-    if (lock->calendar == NULL)
+    if (lock->extension == NULL)
         return hf__fail(err, HF_EINVALID, "only a periodic job can be expected; give `every`");
     s = (hf__series){.client = lock->client};
-    period = hf__lock_period(lock);
+    period = hf__job_current_period(hf__job_handle_of(lock));
     if (is_still_expected(&s, lock->name, &period, &earlier))
-        period = hf__job_period(lock->calendar, (earlier.times.start_ms + earlier.times.end_ms) / 2);
+        period = hf__job_period(hf__job_handle_of(lock)->calendar, (earlier.times.start_ms + earlier.times.end_ms) / 2);
     return s.status == HF_OK ? write_expected(lock, &period, err) : hf__series_end(&s, err);
 }

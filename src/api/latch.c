@@ -12,8 +12,8 @@
 #include "base/threads/thread.h"
 #include "base/time/clock.h"
 #include "core/client/client.h"
-#include "core/client/lock.h"
 #include "core/drivers/worker.h"
+#include "jobs/runs/state.h"
 
 static int fail_memory(hf_error *err)
 {
@@ -68,9 +68,10 @@ static void drop_repeated(hf_latch *latch)
 static int add_works(hf_latch *latch, const char *const names[], size_t count, const hf_latch_options *options,
                      hf_error *err)
 {
-    hf__period period = options->every != NULL ? hf__lock_period(latch->handle) : (hf__period){0};
-    int64_t    now_ms = hf__wall_us() / HF_US_PER_MS;
-    int64_t    begun_ms = options->begun_ms > 0 && options->begun_ms < now_ms ? options->begun_ms : now_ms;
+    hf__period period =
+        options->every != NULL ? hf__job_current_period(hf__job_handle_of(latch->handle)) : (hf__period){0};
+    int64_t now_ms = hf__wall_us() / HF_US_PER_MS;
+    int64_t begun_ms = options->begun_ms > 0 && options->begun_ms < now_ms ? options->begun_ms : now_ms;
 
     if (hf__every_is_cron(latch->consumer.period.every))
         begun_ms = latch->consumer.period.scheduled_ms;
@@ -98,11 +99,11 @@ static int set_consumer(hf_latch *latch, const hf_latch_options *options, hf_err
         return HF_OK;
     if ((status = hf__lock_check(consumer, err)) != HF_OK)
         return status;
-    if (consumer->calendar == NULL || options->every != NULL)
+    if (consumer->extension == NULL || options->every != NULL)
         return hf__fail(err, HF_EINVALID, "a latch's consumer is the handle of a periodic job, and excludes `every`");
-    latch->consumer.period = hf__lock_period(consumer);
+    latch->consumer.period = hf__job_current_period(hf__job_handle_of(consumer));
     if (hf__every_is_cron(latch->consumer.period.every)) {
-        latch->consumer.is_named = consumer->named.label[0] != '\0';
+        latch->consumer.is_named = hf__job_handle_of(consumer)->named.label[0] != '\0';
         return HF_OK;
     }
     if (!options->reuse && (latch->consumer_name = strdup(consumer->name)) == NULL)

@@ -1,63 +1,18 @@
 /* SPDX-License-Identifier: MIT */
-/* Work that is done once: hf_once(), hf_complete(), hf_result() and hf_once_period(). */
+/* Work that is done once: hf_once(), hf_complete() and hf_result(). */
 #include <stdio.h>
 #include <string.h>
 
 #include "api/handle.h"
 #include "base/error.h"
-#include "base/name.h"
 #include "base/options.h"
 #include "base/sha256.h"
-#include "base/time/clock.h"
 #include "core/client/client.h"
 #include "core/client/lock.h"
 #include "core/client/once.h"
 #include "core/drivers/worker.h"
 #include "core/machines/release.h"
-#include "core/values/job.h"
-
-static int fail_label(const hf_lock *lock, const char *shown, hf_error *err)
-{
-    bool is_cron = hf__every_is_cron(lock->calendar->every);
-
-    return hf__fail(err, HF_EINVALID, "\"%s\" is not the label of a period of this job; the current one is %s%s", shown,
-                    hf__job_period(lock->calendar, 0).label,
-                    is_cron ? "; give a scheduled time, and add an offset such as +02:00 if the clock shows it twice"
-                            : "");
-}
-
-static int name_period(hf_lock *lock, const char *label, hf_error *err)
-{
-    char shown[60];
-
-    hf__name_show(label, strlen(label), shown, sizeof shown);
-    if (!hf__calendar_find(lock->calendar, label, &lock->named))
-        return fail_label(lock, shown, err);
-    if (lock->named.start_ms - hf__wall_us() / HF_US_PER_MS > HF_LEASE_MAX_MS)
-        return hf__fail(err, HF_EINVALID, "the period %s begins in more than 366 days; the current one is %s", shown,
-                        hf__job_period(lock->calendar, 0).label);
-    return HF_OK;
-}
-
-static int set_calendar(hf_lock *lock, const hf_once_options *once, hf_error *err)
-{
-    int status;
-
-    if (once->every == NULL && once->period != NULL)
-        return hf__fail(err, HF_EINVALID, "the label of a period needs its length; give `every` too");
-    if (once->every == NULL && (once->zone != NULL || once->offset_ms != 0))
-        return hf__fail(err, HF_EINVALID, "a time zone or an offset needs a period; give `every` too");
-    if (once->begun_ms < 0 || (once->begun_ms > 0 && once->every == NULL))
-        return hf__fail(err, HF_EINVALID, "begun_ms is a time since 1970, and needs `every`");
-    if (once->every == NULL)
-        return HF_OK;
-    if (lock->name_len > HF_JOB_NAME_MAX)
-        return hf__fail(err, HF_EINVALID, "a name with a period has at most %d bytes, this one has %zu",
-                        HF_JOB_NAME_MAX, lock->name_len);
-    lock->begun_ms = once->begun_ms;
-    status = hf__calendar_new(&lock->calendar, once->every, once->zone, once->offset_ms, err);
-    return status == HF_OK && once->period != NULL ? name_period(lock, once->period, err) : status;
-}
+#include "jobs/runs/handle.h"
 
 static int apply_options(hf_lock *lock, const hf_once_options *given, hf_error *err)
 {
@@ -65,7 +20,7 @@ static int apply_options(hf_lock *lock, const hf_once_options *given, hf_error *
     hf_once_terms   terms = {0};
     int             status = hf__options_copy(&once, sizeof once, given, "the options of hf_once", err);
 
-    if (status != HF_OK || (status = set_calendar(lock, &once, err)) != HF_OK)
+    if (status != HF_OK || (status = hf__job_apply_options(lock, &once, err)) != HF_OK)
         return status;
     if (once.request == NULL && once.request_len > 0)
         return hf__fail(err, HF_EINVALID, "request_len is %zu, but the request is NULL", once.request_len);
@@ -154,22 +109,4 @@ int64_t hf_result(hf_lock *lock, void *buffer, size_t size)
         memcpy(buffer, lock->result->bytes, (size_t)len < size ? (size_t)len : size);
     hf__client_unlock(lock->client);
     return len;
-}
-
-int hf_once_period(hf_lock *lock, hf_period *period)
-{
-    hf__period found;
-    int        status = hf__lock_check(lock, NULL);
-
-    if (status != HF_OK)
-        return status;
-    if (lock->calendar == NULL || period == NULL)
-        return HF_EINVALID;
-    hf__client_lock(lock->client);
-    found = lock->period;
-    hf__client_unlock(lock->client);
-    if (found.label[0] == '\0')
-        found = hf__lock_period(lock);
-    hf__job_describe_period(period, lock->name, &found);
-    return HF_OK;
 }

@@ -41,7 +41,7 @@ int hf_detach(hf_lock *lock, int64_t lease_ms, char token[HF_TOKEN_SIZE], hf_err
         return status;
     if (lock->all != NULL)
         return hf__fail(err, HF_EUNSUPPORTED, "a token holds one lock: detach each member of the hf_all");
-    if (lock->calendar != NULL)
+    if (lock->extension != NULL)
         return hf__fail(err, HF_EUNSUPPORTED,
                         "a token holds one lock, but a once with a period holds two; complete it in this process");
     if ((status = enter(lock->client, err)) != HF_OK)

@@ -9,12 +9,10 @@
 
 #include <holdfast/store.h>
 
-#include "base/time/calendar.h"
 #include "core/client/grant_state.h"
 #include "core/client/once.h"
 #include "core/client/waiters.h"
 #include "core/client/window.h"
-#include "core/values/job_turns.h"
 
 enum hf__acquire_phase {
     HF__PHASE_HANDLE_QUEUE, /* a grant or another acquire occupies the handle */
@@ -22,7 +20,7 @@ enum hf__acquire_phase {
     HF__PHASE_WINDOW,       /* waiting for room at the store; see window.h */
     HF__PHASE_ATTEMPT,      /* the request is an attempt */
     HF__PHASE_WAIT,         /* sleeping after a refusal or a transient failure */
-    HF__PHASE_JOB,          /* a job's name is granted, and the request belongs to job_acquire.c */
+    HF__PHASE_EXTENSION,    /* the name is granted, and the request belongs to the handle's extension */
     HF__PHASE_UNDO,         /* the request releases a claim that may remain in the store */
     HF__PHASE_DONE,
 };
@@ -45,54 +43,6 @@ typedef struct hf__bounds {
     bool               fair;       /* the claim is fair if the store allows it, whatever the handle's options */
 } hf__bounds;
 
-enum hf__probe_step {
-    HF__PROBE_NONE,
-    HF__PROBE_RECORD, /* this and the next four look for a run under an earlier schedule; see machines/job_edit.h */
-    HF__PROBE_SEEN,
-    HF__PROBE_ENTRY,
-    HF__PROBE_BEFORE,
-    HF__PROBE_PERIOD,
-    HF__PROBE_OLD_COUNT, /* this and the next look for a run of an old period; see machines/job_past.h */
-    HF__PROBE_OLD_ENTRY
-};
-
-/* The search for a run that has done the work, although the period has no mark. */
-typedef struct hf__job_probe {
-    int        step;           /* enum hf__probe_step */
-    bool       is_first_sight; /* of an expression whose time has moved later */
-    bool       of_success;     /* the step concerns the last success, and not the last run */
-    bool       is_answered;    /* the acquire goes on after the probe's release */
-    hf__period period;         /* this and the writer are from the record */
-    hf_holder  writer;
-
-    int64_t       runs;   /* the number of the job's last run */
-    int64_t       number; /* of the run whose entry is read */
-    hf__job_turns turns;
-
-    bool   in_other_ring; /* of the history */
-    bool   has_gap;       /* a run of the old period may have left the history */
-    hf_run latest;        /* of the runs of that period; its writer is above */
-} hf__job_probe;
-
-/* What a job adds to an acquire; see machines/job_acquire.h. */
-typedef struct hf__job_acquire {
-    hf_lock        *lock;
-    hf__period      period;
-    hf__held_grant *grant;      /* of the period; renewed while the acquire waits for the name */
-    hf__held_grant *record;     /* being written */
-    hf__held_grant *zone_probe; /* being sent; see machines/job_zone.h */
-    bool            knows_zone;
-    bool            recorded;
-    bool            restart;   /* the period's grant has ended: undo both claims, and begin again */
-    int64_t         end_us;    /* of the period */
-    int64_t         undone_us; /* the period was not done at this time */
-    hf_verdict      verdict;   /* that granted the name */
-    hf_claim        claim;     /* the confirmation's copy, because a renewal may run beside it */
-    int64_t         sent_us;   /* of the confirmation */
-    int64_t         called_ms; /* since 1970 */
-    hf__job_probe   probe;
-} hf__job_acquire;
-
 typedef struct hf__acquire hf__acquire;
 struct hf__acquire {
     hf__acquire            *prev, *next;               /* in lock->acquires */
@@ -100,8 +50,9 @@ struct hf__acquire {
     hf__acquire            *queue_prev, *queue_next;
     hf__acquire            *blocked_prev, *blocked_next; /* in client->blocked */
     hf_lock                *lock;
-    struct hf__held_grant  *held;  /* a reference, until the claim is granted or undone */
-    struct hf__local_queue *queue; /* NULL: in no local queue */
+    struct hf__held_grant  *held;    /* a reference, until the claim is granted or undone */
+    struct hf__held_grant  *partner; /* held and renewed while the acquire waits for the name; see extension.h */
+    struct hf__local_queue *queue;   /* NULL: in no local queue */
     hf__waiter              waiter;
     hf__window_entry        entry;
     void (*wake)(hf__acquire *acquire); /* set by the driver; called under the mutex */
@@ -140,8 +91,6 @@ struct hf__acquire {
     hf_request request;
     hf_error   err; /* belongs to status */
     hf_grant   grant;
-
-    hf__job_acquire job; /* initialised only if the lock has a calendar */
 };
 
 #endif

@@ -43,12 +43,12 @@ typedef struct hf__held_grant {
     int64_t                 keep_until_us;     /* the end of the pending release's keep_ms; retries do not move it */
     unsigned                retries;           /* of the pending release */
     bool                    pending_downgrade; /* the store has not confirmed a downgrade yet */
-    bool                    pending_attempt;   /* an attempt precedes the pending release: a job's record */
+    bool                    pending_attempt;   /* an attempt precedes the pending release, to write a mark */
     struct hf_client       *client;
     hf_claim                claim;
     hf__thread             *thread;      /* a reference; NULL: owned by a handle */
     struct hf__once        *once;        /* NULL: an ordinary lock */
-    struct hf__held_grant  *partner;     /* links a job's grant and that of its period while both are in the table */
+    struct hf__held_grant  *partner;     /* while both are in the table; see extension.h */
     struct hf__unconfirmed *unconfirmed; /* where a handle awaits the pending release, or NULL */
     hf__issue               issue;
     int64_t                 granted_us;
@@ -67,8 +67,8 @@ typedef struct hf__held_grant {
     bool                    notified;       /* a notification came after the last renewal was sent */
     bool                    attached;       /* made by hf_attach(): only an explicit release ends it in the store */
     bool                    detaching;      /* the request of hf_detach() is in flight */
-    bool                    derived;        /* a job's claim on another name: it has no levels, and stats omit it */
-    bool                    optional;       /* serves only a job's history, so no caller hears of its failure */
+    bool                    derived;        /* an extension's, on another name: no levels and no stats */
+    bool                    optional;       /* no caller hears of a failure to write its mark */
     int                     votes;          /* the number of servers that granted it */
     bool                    in_local_queue; /* counted in its local queue's live_grants */
     size_t                  key_len;

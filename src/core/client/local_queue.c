@@ -90,11 +90,11 @@ static void drop_if_idle(hf_client *client, hf__local_queue *queue)
     free(queue);
 }
 
-/* With HF_CAP_IN_CALL, a hand-over would block the releasing thread for the whole attempt. A job's waiter
- * must look at its period's mark itself, before that expires. */
+/* With HF_CAP_IN_CALL, a hand-over would block the releasing thread for the whole attempt. An extension's waiter
+ * must send its attempts itself, as a job does to see its period's mark before that expires. */
 bool hf__local_queue_applies(const hf__acquire *acquire)
 {
-    return !acquire->held->claim.fair && acquire->lock->calendar == NULL &&
+    return !acquire->held->claim.fair && acquire->lock->extension == NULL &&
            !hf__client_can(acquire->lock->client, HF_CAP_FIFO | HF_CAP_IN_CALL);
 }
 

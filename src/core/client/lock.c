@@ -6,7 +6,6 @@
 
 #include "core/client/acquire_state.h"
 #include "core/client/client.h"
-#include "core/values/job.h"
 
 void hf__lock_wake_acquires(hf_lock *lock)
 {
@@ -48,9 +47,4 @@ int64_t hf__lock_lease_ms(const hf_lock *lock)
     int64_t lease_ms = lock->lease_ms > 0 ? lock->lease_ms : lock->client->watchdog_ms;
 
     return lock->max_hold_ms > 0 && lock->max_hold_ms < lease_ms ? lock->max_hold_ms : lease_ms;
-}
-
-hf__period hf__lock_period(const hf_lock *lock)
-{
-    return lock->named.label[0] != '\0' ? lock->named : hf__job_period(lock->calendar, lock->begun_ms);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The state of a lock handle. api/handle.c creates and frees it. The client's mutex guards the mutable fields, and
+/* The state of a lock handle. src/api/handle.c creates and frees it. The client's mutex guards the mutable fields, and
  * all functions here run under it. */
 #ifndef HF_CORE_LOCK_H
 #define HF_CORE_LOCK_H
@@ -11,7 +11,7 @@
 #include <holdfast/store.h>
 
 #include "base/os/wakeup.h"
-#include "base/time/calendar.h"
+#include "core/client/extension.h"
 
 struct hf__acquire;
 struct hf__all;
@@ -45,15 +45,11 @@ struct hf_lock {
 
     bool               once; /* made by hf_once() */
     hf_once_terms      terms;
-    struct hf__result *result;   /* of the last HF_DONE, or NULL */
-    hf__calendar      *calendar; /* NULL: not a job */
-    int64_t            begun_ms; /* as in hf_once_options */
-    hf__period         named;    /* by hf_once_options.period; otherwise all zero */
-    hf__period         period;   /* of the last acquire that occupied the handle */
+    struct hf__result *result; /* of the last HF_DONE, or NULL */
 
-    int64_t forgotten_ms; /* the start of the last period whose mark this handle has removed */
+    const hf__extension *extension; /* or NULL */
+    void                *extension_state;
 
-    struct hf__held_grant *entry;  /* in the job's history, of the acquire or grant that occupies the handle */
     struct hf__held_grant *forced; /* of hf_force(); see grants/forced_claim.h */
     hf_lock               *prev_forced, *next_forced;
 
@@ -75,9 +71,6 @@ void hf__lock_lost_remove(hf_lock *lock);
 /* A lost grant whose thread has ended is never released. The fd stays readable until the next grant clears it. */
 void hf__lock_lost_orphan(hf_lock *lock);
 void hf__lock_lost_clear(hf_lock *lock);
-
-/* Returns the period to which an acquire of a job belongs if it begins now. */
-hf__period hf__lock_period(const hf_lock *lock);
 
 /* Returns the lease with which a grant begins. */
 int64_t hf__lock_lease_ms(const hf_lock *lock);

@@ -41,7 +41,7 @@ void hf__once_free(hf__once *once)
     if (once == NULL)
         return;
     free(once->result);
-    free(once->run);
+    free(once->state);
     free(once);
 }
 
@@ -50,10 +50,10 @@ void hf__once_fill_release(const hf__once *once, hf_request *release)
     if (once == NULL)
         return;
     if (once->result == NULL) {
-        if (once->terms.counted)
+        if (once->terms.counted) {
             release->try_end = once->entered ? HF_TRY_FAILED : HF_TRY_UNUSED;
-        if (once->terms.counted && once->run != NULL)
-            release->note = once->run->last_note;
+            release->note = once->last_note;
+        }
         return;
     }
     release->complete = true;
@@ -77,21 +77,14 @@ void hf__mark_copy(hf__mark *copy, const hf_once_terms *terms, const hf_mark *ma
     copy->result = hf__result_new(result, copy->status == HF_DONE ? mark->result_len : 0);
 }
 
-void hf__mark_restore(hf__mark *mark, const hf_holder *writer)
-{
-    free(mark->result);
-    *mark = (hf__mark){.status = HF_DONE, .done = true, .holder = *writer, .result = hf__result_new(NULL, 0)};
-    mark->holder.note[0] = '\0';
-}
-
-static void explain(const hf__mark *mark, const hf_lock *lock, hf_error *err)
+static void explain(const hf__mark *mark, const hf_lock *lock, const char *label, hf_error *err)
 {
     char name[HF_SHOWN_NAME], holder[HF_SHOWN_HOLDER], period[48] = "";
 
     hf__name_show(lock->name, lock->name_len, name, sizeof name);
     hf__holder_show(&mark->holder, "at", holder);
-    if (lock->calendar != NULL)
-        snprintf(period, sizeof period, " for %s", lock->period.label);
+    if (label != NULL)
+        snprintf(period, sizeof period, " for %s", label);
     if (mark->status == HF_DONE)
         hf__fail(err, HF_DONE, "\"%s\" was done%s by %s", name, period, holder);
     else if (mark->status == HF_MISMATCH)
@@ -105,7 +98,7 @@ static void explain(const hf__mark *mark, const hf_lock *lock, hf_error *err)
     err->holder = mark->holder;
 }
 
-int hf__mark_report(hf__mark *mark, hf_lock *lock, hf_error *err)
+int hf__mark_report(hf__mark *mark, hf_lock *lock, const char *period, hf_error *err)
 {
     if (mark->result == NULL)
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a result");
@@ -114,6 +107,6 @@ int hf__mark_report(hf__mark *mark, hf_lock *lock, hf_error *err)
         lock->result = mark->result;
         mark->result = NULL;
     }
-    explain(mark, lock, err);
+    explain(mark, lock, period, err);
     return mark->status;
 }

@@ -5,20 +5,13 @@
 
 #include <holdfast/store.h>
 
-#include "core/values/history.h"
+struct hf__held_grant;
 
 typedef struct hf__result {
     char   note[sizeof((hf_holder *)0)->note]; /* for the mark; empty: that of the claim */
     size_t len;
     char   bytes[];
 } hf__result;
-
-/* A run on its way into the job's history; see grants/job_entry.h. */
-typedef struct hf__job_run {
-    enum { HF__ENTRY_NEW, HF__ENTRY_NUMBERED, HF__ENTRY_SENT, HF__ENTRY_WRITTEN } step;
-    hf__history_entry entry;
-    char              last_note[HF_JOB_NOTE_SIZE]; /* for the release, because an attempt may still read the claim's */
-} hf__job_run;
 
 /* The parts of a claim that a pending hf_complete() needs after the handle is freed. */
 typedef struct hf__once {
@@ -27,8 +20,12 @@ typedef struct hf__once {
     hf__result   *result;  /* given to hf_complete(); NULL: a release marks nothing */
     bool          entered; /* the caller has had the grant, so a release without a result ends a failed try */
 
-    struct hf__held_grant *entry; /* of a record that counts runs: a reference to the entry that it numbers */
-    hf__job_run           *run;   /* of such an entry */
+    /* For a claim whose only purpose is its mark. The renewer calls on_settled() after its last attempt, and releases
+     * the claim unless that returns true. */
+    bool (*on_settled)(struct hf__held_grant *held, const hf_request *attempt);
+    struct hf__held_grant *follower;  /* a reference to the claim that is written next, or NULL */
+    const char            *last_note; /* for the release, or NULL */
+    void                  *state;     /* of the claim's creator; freed with the claim */
 } hf__once;
 
 /* A copy of the mark that an attempt has met. */
@@ -52,10 +49,8 @@ void hf__once_fill_release(const hf__once *once, hf_request *release);
 void hf__mark_copy(hf__mark *copy, const hf_once_terms *terms, const hf_mark *mark, const unsigned char *digest,
                    const void *result);
 
-/* Replaces *mark by that of a success which only a job's records still know. It has no result. */
-void hf__mark_restore(hf__mark *mark, const hf_holder *writer);
-
-/* Under the mutex. Returns the acquire's status and fills *err. For HF_DONE, moves the result to the handle. */
-int hf__mark_report(hf__mark *mark, hf_lock *lock, hf_error *err);
+/* Under the mutex. Returns the acquire's status and fills *err. For HF_DONE, moves the result to the handle.
+ * The message names the period, unless that is NULL. */
+int hf__mark_report(hf__mark *mark, hf_lock *lock, const char *period, hf_error *err);
 
 #endif

@@ -39,7 +39,7 @@ typedef struct hf__renewer {
     struct hf__release_retry *completed_retries; /* their replies are still to be handled */
     struct hf__release_retry *spare_retry;       /* used when out of memory; NULL: in flight */
     unsigned                  pending_count;
-    unsigned                  optional_count; /* those of them that serve only a history */
+    unsigned                  optional_count; /* those of them whose claims are optional */
     unsigned                  retries_in_flight;
     int64_t                   behind_until_us; /* until then the client takes no new claims (contract 28) */
     bool                      was_late;        /* the last batch left a grant that has used half of its lease */

@@ -25,7 +25,7 @@ bool hf__schedule_reserve_renewal(hf_client *client)
 }
 
 /* Each call in progress may have two claims that are not in the table: an acquire not yet, a release no longer. Each
- * claim may bring an entry of a history with it. */
+ * claim may bring a follower (once.h) with it. */
 bool hf__schedule_reserve_retry(hf_client *client)
 {
     size_t count = HASH_COUNT(client->grants) + 2 * (size_t)client->active + client->renewer.pending_count + 1;

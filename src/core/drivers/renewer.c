@@ -205,7 +205,7 @@ static hf__renewal_batch *prepare_renewal(hf_client *client, int64_t now_us)
     return batch;
 }
 
-/* A job's broken period may have been granted anew, with another fence, while the renewal was in flight. */
+/* A broken partner may have been granted anew, with another fence, while the renewal was in flight. */
 static bool is_outdated(const hf_renewal *renewal, const hf__held_grant *held)
 {
     return renewal->answer == HF_RENEWAL_GONE && renewal->claim->fence != held->claim.fence;
@@ -333,7 +333,7 @@ static int64_t next_step_us(const hf_client *client)
 }
 
 /*
- * One step of the thread hf-renewer, which also writes the overdue records of periodic jobs (job_record.h). When the
+ * One step of the thread hf-renewer, which also writes overdue marks (pending_release.h). When the
  * window is full, it lets one more request through now and then, because the requests in the window may all be stuck on
  * one name or one node.
  *

@@ -196,7 +196,7 @@ static bool is_plain_success(hf__op *op)
 {
     const hf_request *request = op_request(op);
 
-    if (request->status != HF_OK || op->lock->calendar != NULL || op->deferred)
+    if (request->status != HF_OK || op->lock->extension != NULL || op->deferred)
         return false;
     return op->kind == OP_RELEASE || (request->verdict.answer == HF_GRANTED && !op->acquire.watching);
 }

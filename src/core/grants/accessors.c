@@ -56,7 +56,7 @@ void hf__caller_waive_min_hold(hf_lock *lock)
     hf__client_unlock(lock->client);
 }
 
-/* A job renews its period too. */
+/* A grant's partner is renewed too. */
 typedef struct renew_call {
     hf__held_grant *grants[2]; /* references */
     hf_claim        claims[2];

@@ -74,7 +74,7 @@ static hf__held_grant *claim_new(const hf_lock *lock, uint64_t owner, const char
 
 hf__held_grant *hf__held_grant_new(hf_lock *lock, uint64_t owner, hf__thread *thread)
 {
-    const hf_once_terms *terms = lock->once && lock->calendar == NULL ? &lock->terms : NULL;
+    const hf_once_terms *terms = lock->once && lock->extension == NULL ? &lock->terms : NULL;
     hf__held_grant      *held = claim_new(lock, owner, lock->name, lock->name_len, terms, lock->note);
 
     if (held == NULL)
@@ -113,8 +113,8 @@ void hf__held_grant_unref(hf__held_grant *held)
         free(levels);
         levels = next;
     }
-    if (held->once != NULL && held->once->entry != NULL)
-        hf__held_grant_unref(held->once->entry);
+    if (held->once != NULL && held->once->follower != NULL)
+        hf__held_grant_unref(held->once->follower);
     hf__once_free(held->once);
     hf__thread_unref(held->thread);
     free(held);
@@ -293,13 +293,13 @@ bool hf__held_grant_activate(hf__held_grant *held, const hf_verdict *verdict, in
     return true;
 }
 
-void hf__held_grant_pair(hf__held_grant *held, hf__held_grant *period)
+void hf__held_grant_pair(hf__held_grant *held, hf__held_grant *partner)
 {
-    held->partner = period;
-    period->partner = held;
-    period->fixed = held->fixed;
-    period->hold_until_us = held->hold_until_us;
-    period->once->entered = true;
+    held->partner = partner;
+    partner->partner = held;
+    partner->fixed = held->fixed;
+    partner->hold_until_us = held->hold_until_us;
+    partner->once->entered = true;
 }
 
 static hf__levels *find_levels(hf__held_grant *held, const hf_lock *lock)

@@ -24,8 +24,8 @@ hf__held_grant *hf__held_grant_find(struct hf_client *client, uint64_t owner, co
  * Returns false if out of memory. */
 bool hf__held_grant_activate(hf__held_grant *held, const hf_verdict *verdict, int64_t sent_us, int64_t now_us);
 
-/* Joins a job's grant and that of its period. They are renewed alike from now on, and lost together. */
-void hf__held_grant_pair(hf__held_grant *held, hf__held_grant *period);
+/* Joins a grant and its partner (extension.h). They are renewed alike from now on, and lost together. */
+void hf__held_grant_pair(hf__held_grant *held, hf__held_grant *partner);
 
 /* These prepare and count a request for the claim. The attempt does not queue, and the caller sets its `marked`. */
 void hf__held_grant_fill_attempt(hf__held_grant *held, hf_request *request, int64_t deadline_us, int64_t now_us);

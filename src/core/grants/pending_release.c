@@ -18,7 +18,6 @@
 #include "core/client/schedule.h"
 #include "core/client/window.h"
 #include "core/grants/held_grant.h"
-#include "core/grants/job_entry.h"
 #include "core/grants/unconfirmed.h"
 
 #define BACKOFF_MIN_MS 50
@@ -144,7 +143,7 @@ static void back_off(hf__held_grant *held, int64_t now_us)
 /* Under the mutex. The attempt is repeated, or its release follows. */
 static void handle_attempt(const hf__release_retry *retry, int64_t now_us)
 {
-    hf__held_grant *held = retry->held, *entry;
+    hf__held_grant *held = retry->held;
 
     held->claim.mark = retry->claim.mark;
     held->pending_attempt = !hf__held_grant_mark_is_settled(held, &retry->request);
@@ -154,13 +153,10 @@ static void handle_attempt(const hf__release_retry *retry, int64_t now_us)
         return;
     }
     held->retries = 0;
-    if (hf__job_entry_on_attempt(held, &retry->request)) {
+    if (held->once->on_settled(held, &retry->request))
         remove_pending(held->client, held);
-        return;
-    }
-    schedule_retry(held, now_us);
-    if ((entry = hf__job_entry_start(held->once->entry)) != NULL)
-        hf__pending_release_add_attempt(entry, now_us);
+    else
+        schedule_retry(held, now_us);
 }
 
 /* Under the mutex. */

@@ -4,97 +4,24 @@
 
 #include <utlist.h>
 
-#include "base/error.h"
-#include "base/name.h"
 #include "base/time/clock.h"
 #include "core/client/call.h"
 #include "core/client/client.h"
 #include "core/client/local_queue.h"
 #include "core/client/lock.h"
-#include "core/client/once.h"
 #include "core/client/waiters.h"
 #include "core/client/window.h"
 #include "core/grants/held_grant.h"
-#include "core/machines/job_acquire.h"
-#include "core/machines/job_steps.h"
+#include "core/machines/attempt_reply.h"
 
-static int fail_removed(const hf_lock *lock, hf_error *err)
+static int on_reply(hf__acquire *a, int64_t now_us)
 {
-    char name[HF_SHOWN_NAME];
-
-    return hf__fail(err, HF_CANCELLED, "the waiter for \"%s\" was removed by force (holdfast break, hf_break)",
-                    hf__name_show(lock->name, lock->name_len, name, sizeof name));
-}
-
-/* A granted claim needs another attempt, which counts its try or extends its lease. */
-static bool is_provisional(const hf__acquire *a)
-{
-    if (a->held->derived)
-        return false;
-    return hf__claim_lease_is_short(a) ||
-           (a->held->once != NULL && a->held->once->terms.counted != a->lock->terms.counted);
-}
-
-static int send_final_attempt(hf__acquire *a, int64_t now_us)
-{
-    if (now_us >= a->budget_us)
-        return hf__claim_out_of_time(a, now_us);
-    if (a->held->once != NULL)
-        a->held->once->terms.counted = a->lock->terms.counted;
-    a->held->claim.lease_ms = hf__lock_lease_ms(a->lock);
-    a->place_until_us = 0;
-    return hf__claim_send_attempt(a, now_us);
-}
-
-static int on_granted(hf__acquire *a, int64_t now_us)
-{
-    a->needs_undo = true;
-    if (a->lock->client->closed)
-        return hf__claim_on_closed(a, now_us);
-    if (hf__claim_period_is_stale(a, now_us))
-        return hf__claim_give_up(a, now_us);
-    if (is_provisional(a))
-        return send_final_attempt(a, now_us);
-    if (hf__claim_holds_period(a)) {
-        a->job.verdict = a->request.verdict;
-        a->place_until_us = 0;
-        return hf__job_steps_continue(a, now_us);
-    }
-    return hf__claim_activate(a, &a->request.verdict, now_us);
-}
-
-/* The store has removed the claim (contract 15). Only an attempt that is still on its way could bring it back. */
-static int on_marked(hf__acquire *a, int64_t now_us)
-{
-    a->needs_undo = a->held->not_after_us != 0 || a->request.unanswered;
-    a->status = hf__mark_report(&a->mark, a->lock, &a->err);
-    hf__local_queue_dissolve(a);
+    if (a->lock->extension != NULL)
+        return a->lock->extension->on_reply(a, now_us);
+    if (a->phase != HF__PHASE_UNDO)
+        return hf__claim_on_attempt_reply(a, now_us);
+    hf__claim_end_undo(a, now_us);
     return hf__claim_give_up(a, now_us);
-}
-
-static int on_attempt_reply(hf__acquire *a, int64_t now_us)
-{
-    a->far_back = false;
-    if (a->request.status == HF_CANCELLED) { /* contract 14 */
-        a->status = fail_removed(a->lock, &a->err);
-        return hf__claim_give_up(a, now_us);
-    }
-    if (hf__claim_is_probing(a) && hf__job_steps_probe_has_answer(a))
-        return hf__job_steps_on_probe_answer(a, now_us);
-    if (a->request.status != HF_OK)
-        return hf__claim_on_failed(a, now_us);
-    switch (a->request.verdict.answer) {
-    case HF_GRANTED:
-        return on_granted(a, now_us);
-    case HF_MARKED:
-        return on_marked(a, now_us);
-    case HF_CONFLICTED:
-        a->err = a->request.err;
-        a->err.status = a->status = HF_ECONFLICT;
-        return hf__claim_give_up(a, now_us);
-    default:
-        return hf__claim_on_refused(a, now_us);
-    }
 }
 
 int hf__acquire_begin(hf__acquire *a, hf_lock *lock, int64_t wait_ms, bool by_handle, const hf__bounds *bounds)
@@ -112,8 +39,6 @@ int hf__acquire_begin(hf__acquire *a, hf_lock *lock, int64_t wait_ms, bool by_ha
             a->budget_us = bounds->until_us;
     }
     a->by_handle = by_handle || lock->by_handle;
-    if (lock->calendar != NULL)
-        hf__job_acquire_init(&a->job, lock, a->begun_us);
     hf__client_lock(client);
     a->status = hf__client_enter(client, &a->err);
     if (a->status == HF_OK) {
@@ -183,7 +108,7 @@ static int check_undo(hf__acquire *a, int next)
             break;
         a->request.status = HF_EUNREACHABLE;
         hf__client_lock(client);
-        next = hf__claim_on_undo_reply(a, now_us);
+        next = on_reply(a, now_us);
         hf__client_unlock(client);
     }
     return next;
@@ -203,12 +128,7 @@ int hf__acquire_on_reply(hf__acquire *a)
     now_us = hf__now_us();
     hf__client_lock(client);
     hf__window_leave(client, &a->entry, a->request.status == HF_OK, now_us);
-    if (a->phase == HF__PHASE_UNDO)
-        next = hf__claim_on_undo_reply(a, now_us);
-    else if (a->phase == HF__PHASE_JOB)
-        next = hf__job_steps_on_reply(a, now_us);
-    else
-        next = on_attempt_reply(a, now_us);
+    next = on_reply(a, now_us);
     muted = a->waiter.muted;
     hf__client_unlock(client);
     if (refusal && next == HF__NEXT_SLEEP && muted)

@@ -5,7 +5,7 @@
  *  - The notification counter is read before the attempt is sent (contract 6).
  *  - A grant's deadline counts from just before the attempt that got it was sent.
  *  - A claim that may remain in the store is released before the acquire ends, or becomes a pending release.
- *  - A waiter that dies leaves no claim with a lease above the watchdog's (contract 27, and a job's period).
+ *  - A waiter that dies leaves no claim with a lease above the watchdog's (contract 27).
  *  - The last request ends by budget_us: the wait plus one server timeout.
  */
 #include "core/machines/claim_steps.h"
@@ -27,12 +27,8 @@
 #include "core/client/window.h"
 #include "core/grants/forced_claim.h"
 #include "core/grants/held_grant.h"
-#include "core/grants/job_record.h"
 #include "core/grants/pending_release.h"
 #include "core/grants/reentry.h"
-#include "core/machines/job_acquire.h"
-#include "core/machines/job_edit.h"
-#include "core/machines/job_past.h"
 #include "core/machines/wait_status.h"
 #include "core/values/stats.h"
 
@@ -75,7 +71,7 @@ bool hf__claim_is_cancelled(const hf__acquire *a)
     return a->cancelled || a->stopped || hf__bounds_cancel(&a->bounds);
 }
 
-static void count_failures(hf__acquire *a, unsigned failures)
+void hf__claim_count_failures(hf__acquire *a, unsigned failures)
 {
     hf_snapshot *stats = &a->lock->client->stats;
 
@@ -113,7 +109,7 @@ static int finish(hf__acquire *a, int status)
 
     HF_ASSERT(status == HF_OK || !a->needs_undo,
               "a claim that may be in the store is released before an acquire fails");
-    count_failures(a, 0);
+    hf__claim_count_failures(a, 0);
     hf__local_queue_leave(a, NULL);
     a->phase = HF__PHASE_DONE;
     a->status = status;
@@ -128,7 +124,8 @@ static int finish(hf__acquire *a, int status)
         hf__held_grant_unref(a->held);
     free(a->mark.result);
     if (a->occupies_handle && status != HF_OK) {
-        hf__job_record_end(&a->lock->entry, HF_RUN_UNUSED, -1, NULL);
+        if (a->lock->extension != NULL)
+            a->lock->extension->on_failure(a->lock);
         a->lock->occupied = false;
         hf__lock_wake_acquires(a->lock);
     }
@@ -192,18 +189,7 @@ int hf__claim_send_attempt(hf__acquire *a, int64_t now_us)
     return HF__NEXT_SEND;
 }
 
-bool hf__claim_holds_period(const hf__acquire *a)
-{
-    return a->lock->calendar != NULL && a->job.grant != NULL;
-}
-
-bool hf__claim_is_probing(const hf__acquire *a)
-{
-    return hf__claim_holds_period(a) && a->job.probe.step != HF__PROBE_NONE;
-}
-
-/* Makes the acquire ready for another claim. */
-static void drop_claim(hf__acquire *a)
+void hf__claim_drop(hf__acquire *a)
 {
     hf__waiters_remove(&a->lock->client->waiters, &a->waiter);
     if (a->held != NULL)
@@ -226,15 +212,17 @@ int hf__claim_give_up(hf__acquire *a, int64_t now_us)
     hf__window_leave(a->lock->client, &a->entry, false, now_us);
     hf__local_queue_leave(a, NULL); /* the other members need not wait for the undo */
     if (!a->needs_undo) {
-        if (!hf__claim_holds_period(a))
+        if (a->partner == NULL)
             return finish(a, a->status);
-        drop_claim(a);
-        a->held = hf__job_acquire_drop(&a->job, now_us);
+        hf__claim_drop(a);
+        a->held = a->partner;
+        a->partner = NULL;
+        hf__held_grant_end(a->held, now_us);
     }
     return hf__claim_send_undo(a, now_us);
 }
 
-static int out_of_memory(hf__acquire *a, int64_t now_us)
+int hf__claim_out_of_memory(hf__acquire *a, int64_t now_us)
 {
     a->status = hf__fail(&a->err, HF_EEXHAUSTED, "out of memory for a claim");
     return hf__claim_give_up(a, now_us);
@@ -251,8 +239,7 @@ bool hf__claim_is_interrupted(hf__acquire *a)
     return true;
 }
 
-/* Returns true if the wait must end now. A wait that times out keeps the status of the last reply. */
-static bool is_over(hf__acquire *a, int64_t now_us)
+bool hf__claim_is_over(hf__acquire *a, int64_t now_us)
 {
     return hf__claim_is_interrupted(a) || now_us >= a->until_us;
 }
@@ -292,13 +279,13 @@ static void on_admission(hf__window_entry *entry)
     a->wake(a);
 }
 
-/* New work waits for room in the window. An acquire that has a place in a queue, a forced claim or a job's period would
+/* New work waits for room in the window. An acquire that has a place in a queue, a forced claim or a partner would
  * lose it by waiting. The first attempt may wait beyond until_us, because even HF_NOWAIT gets one. */
 static int attempt_through_window(hf__acquire *a, int64_t now_us)
 {
     hf_client *client = a->lock->client;
 
-    if (a->serial || a->refused || (a->needs_undo && a->failures == 0) || hf__claim_holds_period(a))
+    if (a->serial || a->refused || (a->needs_undo && a->failures == 0) || a->partner != NULL)
         return hf__claim_send_attempt(a, now_us);
     a->entry.wake = on_admission;
     if (hf__window_enter(client, &a->entry, HF__WINDOW_ATTEMPT, now_us))
@@ -328,7 +315,7 @@ static int first_attempt(hf__acquire *a, int64_t now_us)
     hf__waiters *waiters = &a->lock->client->waiters;
 
     if (a->until_us > now_us && !hf__waiters_add(waiters, &a->waiter, &a->held->claim))
-        return out_of_memory(a, now_us);
+        return hf__claim_out_of_memory(a, now_us);
     return attempt_through_window(a, now_us);
 }
 
@@ -349,23 +336,16 @@ static int refuse_further_claims(hf__acquire *a, int64_t now_us)
     return hf__claim_give_up(a, now_us);
 }
 
-/* The owner does not hold the name. Creates a claim, then joins the local queue or prepares an attempt. */
-static int new_claim(hf__acquire *a, int64_t now_us)
+int hf__claim_begin(hf__acquire *a, hf__held_grant *claim, int64_t now_us)
 {
-    hf_lock    *lock = a->lock;
-    hf__thread *thread = a->by_handle ? NULL : hf__thread_self();
+    hf_lock *lock = a->lock;
 
-    if (now_us < lock->client->renewer.behind_until_us && !hf__claim_holds_period(a) && lock->forced == NULL)
+    a->held = claim;
+    if (now_us < lock->client->renewer.behind_until_us && a->partner == NULL && lock->forced == NULL)
         return refuse_further_claims(a, now_us);
-    if (lock->calendar != NULL && !hf__claim_holds_period(a))
-        a->held = hf__job_acquire_claim(&a->job, now_us);
-    else if (hf__claim_is_probing(a))
-        a->held = hf__job_past_is_searched(&a->job) ? hf__job_past_probe(&a->job) : hf__job_edit_probe(&a->job);
-    else
-        a->held = hf__held_grant_new(lock, a->by_handle ? lock->number : hf__thread_number(thread), thread);
     a->waiter.wake = on_notification;
     if (a->held == NULL)
-        return out_of_memory(a, now_us);
+        return hf__claim_out_of_memory(a, now_us);
     if (a->bounds.fair && hf__client_can(lock->client, HF_CAP_FAIR))
         a->held->claim.fair = true;
     defer_count(a);
@@ -373,7 +353,7 @@ static int new_claim(hf__acquire *a, int64_t now_us)
     if (a->needs_undo || a->until_us <= now_us || !hf__local_queue_applies(a))
         return first_attempt(a, now_us);
     if (!hf__local_queue_join(a))
-        return out_of_memory(a, now_us);
+        return hf__claim_out_of_memory(a, now_us);
     return wait_in_local_queue(a, now_us);
 }
 
@@ -384,15 +364,7 @@ int hf__claim_out_of_time(hf__acquire *a, int64_t now_us)
     return hf__claim_give_up(a, now_us);
 }
 
-int hf__claim_next_claim(hf__acquire *a, int64_t now_us)
-{
-    a->job.probe.is_answered = false;
-    drop_claim(a);
-    count_failures(a, 0);
-    return now_us < a->budget_us ? new_claim(a, now_us) : hf__claim_out_of_time(a, now_us);
-}
-
-int hf__claim_on_undo_reply(hf__acquire *a, int64_t now_us)
+void hf__claim_end_undo(hf__acquire *a, int64_t now_us)
 {
     if (a->request.status != HF_OK) {
         a->lock->client->stats.server_errors++;
@@ -404,31 +376,15 @@ int hf__claim_on_undo_reply(hf__acquire *a, int64_t now_us)
             hf__client_name_timeout(a->lock->client, a->sent_us, &a->err);
         }
     }
-    if (hf__claim_holds_period(a) && a->job.probe.is_answered)
-        return hf__claim_next_claim(a, now_us);
-    drop_claim(a);
-    if (a->lock->calendar == NULL || !a->job.restart || hf__claim_holds_period(a) || is_over(a, now_us))
-        return hf__claim_give_up(a, now_us);
-    a->job.restart = false;
-    return new_claim(a, now_us);
+    hf__claim_drop(a);
 }
 
-/* A job has its period, and goes on to its probes and its name. The confirmation will count the try. */
-static int claim_name(hf__acquire *a, int64_t now_us)
-{
-    a->job.grant = hf__held_grant_ref(a->held);
-    a->held->once->terms.counted = a->lock->terms.counted;
-    hf__job_edit_begin(&a->job);
-    hf__job_past_begin(&a->job);
-    return hf__claim_next_claim(a, now_us);
-}
-
-static int succeed(hf__acquire *a, int64_t now_us)
+int hf__claim_succeed(hf__acquire *a, int64_t now_us)
 {
     hf__held_grant *held = a->held;
 
-    if (hf__claim_holds_period(a))
-        hf__held_grant_pair(held, a->job.grant);
+    if (a->partner != NULL)
+        hf__held_grant_pair(held, a->partner);
     hf__local_queue_leave(a, held);
     a->held = NULL; /* the table owns the reference now */
     a->lock->client->stats.acquired++;
@@ -438,7 +394,7 @@ static int succeed(hf__acquire *a, int64_t now_us)
     return finish(a, HF_OK);
 }
 
-int hf__claim_activate(hf__acquire *a, const hf_verdict *verdict, int64_t now_us)
+int hf__claim_activate(hf__acquire *a, const hf_verdict *verdict, hf__claim_step *then, int64_t now_us)
 {
     hf__held_grant *held = a->held;
     int64_t         lease_ms = verdict->lease_ms < held->claim.lease_ms ? verdict->lease_ms : held->claim.lease_ms;
@@ -452,16 +408,8 @@ int hf__claim_activate(hf__acquire *a, const hf_verdict *verdict, int64_t now_us
     }
     held->issue = (hf__issue){held->client->epoch, (hf__wall_us() - (hf__now_us() - a->sent_us)) / HF_US_PER_MS};
     if (!hf__held_grant_activate(held, verdict, a->sent_us, now_us))
-        return out_of_memory(a, now_us);
-    return held->derived ? claim_name(a, now_us) : succeed(a, now_us);
-}
-
-bool hf__claim_period_is_stale(hf__acquire *a, int64_t now_us)
-{
-    if (!a->held->derived || hf__job_acquire_saw_undone(&a->job, a->sent_us, now_us, &a->err) == HF_OK)
-        return false;
-    a->status = a->err.status;
-    return true;
+        return hf__claim_out_of_memory(a, now_us);
+    return then(a, now_us);
 }
 
 int hf__claim_on_closed(hf__acquire *a, int64_t now_us)
@@ -499,19 +447,17 @@ int hf__claim_on_refused(hf__acquire *a, int64_t now_us)
     a->needs_undo = a->needs_undo || a->request.queue;
     if (a->request.queue)
         a->place_until_us = hf__after_ms(a->sent_us, verdict->lease_ms);
-    count_failures(a, 0);
+    hf__claim_count_failures(a, 0);
     a->status = HF_BUSY;
     note_place(a);
     hf__local_queue_save_status(a, now_us);
-    if (is_over(a, now_us) || hf__claim_period_is_stale(a, now_us))
+    if (hf__claim_is_over(a, now_us))
         return hf__claim_give_up(a, now_us);
     if (!may_queue(a))
         return queue_with_short_lease(a, now_us);
     hf__local_queue_rejoin(a);
     if (a->waiter.muted)
         wake_us = renew_us;
-    if (a->held->derived && verdict->again_ms > HF_JOB_LOOK_MS)
-        wake_us = hf__after_ms(now_us, HF_JOB_LOOK_MS);
     if (a->request.yield && a->sent_us >= a->yields_until_us)
         a->yields_until_us = hf__after_ms(now_us, YIELD_MS);
     a->parked = false; /* no hand-over until the store's watch() has been called */
@@ -535,7 +481,7 @@ int hf__claim_on_failed(hf__acquire *a, int64_t now_us)
     bool goes_on = outlasts_failure(a);
 
     a->needs_undo = true;
-    count_failures(a, a->failures + 1);
+    hf__claim_count_failures(a, a->failures + 1);
     if (a->request.not_after_us > a->held->not_after_us) /* the store's clock may have been set back */
         a->held->not_after_us = a->request.not_after_us;
     a->lock->client->stats.server_errors++;
@@ -546,7 +492,7 @@ int hf__claim_on_failed(hf__acquire *a, int64_t now_us)
         hf__local_queue_save_status(a, now_us);
     if (a->request.late && a->failures == 1 && is_transient(a->status) && now_us < a->budget_us)
         return hf__claim_send_attempt(a, now_us); /* the store's clock jumped: even HF_NOWAIT gets a second attempt */
-    if (is_over(a, now_us) || !goes_on)
+    if (hf__claim_is_over(a, now_us) || !goes_on)
         return hf__claim_give_up(a, now_us);
     return wait_until(a, hf__after_ms(now_us, backoff_ms(a->failures)), HF__PHASE_WAIT);
 }
@@ -559,9 +505,9 @@ static int wait_in_handle_queue(hf__acquire *a, int64_t now_us)
 
     if (!lock->occupied) {
         lock->occupied = a->occupies_handle = true;
-        if (lock->calendar != NULL)
-            lock->period = a->job.period;
-        return new_claim(a, now_us);
+        if (lock->extension != NULL)
+            return lock->extension->begin(a, now_us);
+        return hf__claim_begin(a, hf__held_grant_new(lock, lock->number, NULL), now_us);
     }
     held = hf__held_grant_find(lock->client, lock->number, lock->name, lock->name_len);
     if (held != NULL && hf__held_grant_is_lost(held, now_us))
@@ -569,7 +515,7 @@ static int wait_in_handle_queue(hf__acquire *a, int64_t now_us)
                       hf__fail(&a->err, HF_LOST, "this handle's grant has ended; release it before the next acquire"));
     a->status = HF_BUSY;
     a->holder = lock->client->info;
-    if (is_over(a, now_us))
+    if (hf__claim_is_over(a, now_us))
         return finish(a, a->status);
     return wait_until(a, HF_NEVER_US, HF__PHASE_HANDLE_QUEUE);
 }
@@ -597,7 +543,7 @@ int hf__claim_enter(hf__acquire *a, int64_t now_us)
     if (held != NULL)
         return finish(a, hf__reenter(held, lock, now_us, &a->grant, &a->err));
     count_wait(a);
-    return new_claim(a, now_us);
+    return hf__claim_begin(a, hf__held_grant_new(lock, hf__thread_number(thread), thread), now_us);
 }
 
 /* The wait ended during a sleep. A member of a local queue that has no status to report sends one attempt. */
@@ -617,7 +563,7 @@ int hf__claim_resume(hf__acquire *a, int64_t now_us)
         return HF__NEXT_SLEEP;
     if (a->phase == HF__PHASE_WINDOW)
         return wait_for_window(a, now_us);
-    if (is_over(a, now_us))
+    if (hf__claim_is_over(a, now_us))
         return end_wait(a, now_us);
     if (a->phase == HF__PHASE_HANDLE_QUEUE)
         return wait_in_handle_queue(a, now_us);

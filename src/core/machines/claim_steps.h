@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* The steps of an acquire that concern one claim: its queues, its attempts, and its grant or its undoing. acquire.c and
- * job_steps.c call them under the mutex. */
+ * an extension call them under the mutex. */
 #ifndef HF_CORE_CLAIM_STEPS_H
 #define HF_CORE_CLAIM_STEPS_H
 
@@ -19,28 +19,35 @@ bool    hf__claim_is_cancelled(const hf__acquire *a);
 int64_t hf__claim_request_deadline(const hf__acquire *a, int64_t now_us);
 void    hf__claim_copy_mark(hf_request *request, const hf_mark *mark, const unsigned char digest[HF_DIGEST_SIZE],
                             const void *result);
-bool    hf__claim_holds_period(const hf__acquire *a);
-bool    hf__claim_is_probing(const hf__acquire *a);
+void    hf__claim_count_failures(hf__acquire *a, unsigned failures);
 bool    hf__claim_is_interrupted(hf__acquire *a);
 bool    hf__claim_lease_is_short(const hf__acquire *a);
 
-/* Returns true if a job's wait must end, because it may have missed its period's mark. */
-bool hf__claim_period_is_stale(hf__acquire *a, int64_t now_us);
+/* Returns true if the wait must end now. A wait that times out keeps the status of the last reply. */
+bool hf__claim_is_over(hf__acquire *a, int64_t now_us);
+
+/* These make the acquire ready for another claim. The second first takes the reply to an undo. */
+void hf__claim_drop(hf__acquire *a);
+void hf__claim_end_undo(hf__acquire *a, int64_t now_us);
 
 /* Each step returns an enum hf__acquire_next. */
+typedef int hf__claim_step(hf__acquire *a, int64_t now_us);
+
+/* Takes over a new claim, which is NULL if memory ran out. Joins the local queue, or prepares an attempt. */
+int hf__claim_begin(hf__acquire *a, hf__held_grant *claim, int64_t now_us);
+
 int hf__claim_send_attempt(hf__acquire *a, int64_t now_us);
 int hf__claim_send_undo(hf__acquire *a, int64_t now_us);
 
-/* Ends the acquire with a->status. First releases the claim if the store may have it, and then a job's period. */
+/* Ends the acquire with a->status. First releases the claim if the store may have it, and then its partner. */
 int hf__claim_give_up(hf__acquire *a, int64_t now_us);
 
+/* Records the grant, and goes on with `then`. If the grant has already expired, it repeats the attempt instead. */
+int hf__claim_activate(hf__acquire *a, const hf_verdict *verdict, hf__claim_step *then, int64_t now_us);
+
+int hf__claim_succeed(hf__acquire *a, int64_t now_us);
+int hf__claim_out_of_memory(hf__acquire *a, int64_t now_us);
 int hf__claim_out_of_time(hf__acquire *a, int64_t now_us);
-
-/* For a job that has its period. */
-int hf__claim_next_claim(hf__acquire *a, int64_t now_us);
-
-int hf__claim_on_undo_reply(hf__acquire *a, int64_t now_us);
-int hf__claim_activate(hf__acquire *a, const hf_verdict *verdict, int64_t now_us);
 int hf__claim_on_closed(hf__acquire *a, int64_t now_us);
 int hf__claim_on_refused(hf__acquire *a, int64_t now_us);
 int hf__claim_on_failed(hf__acquire *a, int64_t now_us);

@@ -8,7 +8,6 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <sys/param.h>
 
 #include "base/error.h"
 #include "base/threads/thread.h"
@@ -23,16 +22,11 @@
 #include "core/grants/accessors.h"
 #include "core/grants/forced_claim.h"
 #include "core/grants/held_grant.h"
-#include "core/grants/job_record.h"
 #include "core/grants/pending_release.h"
 #include "core/grants/unconfirmed.h"
 #include "core/machines/acquire.h"
-#include "core/values/job.h"
 
 #define CLOSE_DIVISOR 8 /* a closing client releases one by one if that fits into this fraction of the server timeout */
-#define DRIFT_DIVISOR 100  /* a deadline is early by this fraction of the lease */
-#define MARGIN_DIVISOR 10  /* a holder stops up to this fraction of max_hold_ms before its deadline, */
-#define MARGIN_MAX_MS 1000 /* but no more than this */
 
 static void fill_request(hf__release *release, bool completes, int64_t now_us)
 {
@@ -60,30 +54,13 @@ static void vacate_handle(hf__release *release)
     hf__lock_wake_acquires(release->lock);
 }
 
-/* Under the mutex. A holder stops one grace before its limit. A grant that was lost earlier has not reached it. */
-static bool has_reached_max_hold(const hf__release *release, int64_t now_us)
-{
-    const hf__held_grant *held = release->held;
-    int64_t               limit_ms = release->lock->max_hold_ms;
-    int64_t               margin_ms =
-        MIN(limit_ms / MARGIN_DIVISOR, MARGIN_MAX_MS) + hf__lock_lease_ms(release->lock) / DRIFT_DIVISOR;
-
-    if (release->completes || (release->was_lost && hf__ms_until(held->hold_until_us, held->deadline_us) > margin_ms))
-        return false;
-    return hf__ms_until(held->hold_until_us, now_us) <= margin_ms + MIN(held->client->grace_ms, limit_ms / 3);
-}
-
 /* Under the mutex. */
-static void end_job(hf__release *release, int64_t now_us)
+static void end_partner(hf__release *release, int64_t now_us)
 {
-    release->period = release->held->partner;
-    release->took_ms = (now_us - release->held->granted_us) / HF_US_PER_MS;
-    release->lost_output = release->completes && hf__has_lost_output(release->result->note);
-    release->run = release->lock->entry;
-    release->lock->entry = NULL;
-    if (release->run != NULL && has_reached_max_hold(release, now_us))
-        release->run->once->run->entry.run.max_hold_ms = release->lock->max_hold_ms;
-    hf__held_grant_end(release->period, now_us);
+    release->partner = release->held->partner;
+    release->extension = release->lock->extension;
+    release->extension->on_end(release, now_us);
+    hf__held_grant_end(release->partner, now_us);
 }
 
 /* Under the mutex, after the last level is gone. Ends the grant locally and prepares the request. */
@@ -96,14 +73,14 @@ static void end_grant(hf__release *release, hf__held_grant *held, int64_t now_us
     release->held = held;
     release->completes = completes;
     if (held->partner != NULL)
-        end_job(release, now_us);
+        end_partner(release, now_us);
     hf__held_grant_end(held, now_us);
     if (release->was_lost)
         vacate_handle(release); /* the callback that is awaited below may be in the handle queue */
     hf__callbacks_cancel(client, held, NULL);
     client->stats.released++;
     if (completes) {
-        (release->period != NULL ? release->period : held)->once->result = release->result;
+        (release->partner != NULL ? release->partner : held)->once->result = release->result;
         release->result = NULL;
     }
     fill_request(release, completes, hf__now_us());
@@ -205,7 +182,8 @@ static int begin(hf__release *release, local_part_fn *local_part, hf_lock *lock,
     hf_client *client = lock->client;
     int        status;
 
-    release->held = release->period = release->record = release->run = NULL;
+    release->held = release->partner = release->record = NULL;
+    release->extension = NULL;
     release->status = HF_OK;
     release->next = NULL;
     release->lock = lock;
@@ -271,7 +249,7 @@ static int failure_status(const hf_request *request, hf_error *err)
     return status;
 }
 
-/* Under the mutex. A job has two releases, and a downgrade's grant counts when it is set to lost. */
+/* Under the mutex. Partners have two releases, and a downgrade's grant counts when it is set to lost. */
 static int count_loss(const hf__release *release, hf_error *err)
 {
     if (release->status != HF_LOST && !release->downgrade && !release->lock->breaks_itself)
@@ -316,19 +294,19 @@ static int fail_unsent(hf_request *request)
     return hf__fail(&request->err, HF_EUNREACHABLE, "the deadline passed before the release could be sent");
 }
 
-/* Under the mutex, after the release of a job's name. If that has found a loss, the period is not marked done. */
-static void turn_to_period(hf__release *release)
+/* Under the mutex, after the release of the handle's own name. If that has found a loss, the partner is not marked done. */
+static void turn_to_partner(hf__release *release)
 {
-    hf__held_grant *period = release->period;
+    hf__held_grant *partner = release->partner;
 
-    release->held = period;
-    release->period = NULL;
+    release->held = partner;
+    release->partner = NULL;
     release->was_lost = release->status == HF_LOST;
     if (release->was_lost) {
-        free(period->once->result);
-        period->once->result = NULL;
+        free(partner->once->result);
+        partner->once->result = NULL;
     }
-    hf__held_grant_fill_release(period, &release->request, release->request.deadline_us);
+    hf__held_grant_fill_release(partner, &release->request, release->request.deadline_us);
 }
 
 /* Under the mutex. Only the mark decides the outcome of a completion. */
@@ -343,47 +321,23 @@ static void settle(hf__release *release, hf_error *err)
     apply_reply(release, hf__now_us());
 }
 
-/* A job's record takes up to three times as long as the two requests before it. */
-static bool time_is_short(const hf__release *release)
-{
-    return hf__ms_until(release->request.deadline_us, hf__now_us()) < release->lock->client->server_timeout_ms / 4 * 3;
-}
-
-/* Under the mutex. Returns true if `request`, which may be NULL, is to be sent. */
-static bool record_end(hf__release *release, hf_request *request)
-{
-    int state = release->completes ? HF_RUN_SUCCEEDED : HF_RUN_FAILED;
-
-    if (release->was_lost || release->status == HF_LOST)
-        state = HF_RUN_LOST;
-    release->record = hf__job_record_end(&release->run, state, release->took_ms, request);
-    return release->record != NULL;
-}
-
 /* Under the mutex. Takes a reply, and returns true if another request follows. All of them share one deadline. */
 static bool advance(hf__release *release, hf_error *err)
 {
     hf_request *request = &release->request;
-    hf_lock    *lock = release->lock;
 
     release->next = NULL;
-    if (release->record != NULL) {
-        release->record = hf__job_record_on_reply(release->record, request);
-        return release->record != NULL || record_end(release, request);
-    }
-    if (release->period != NULL) {
-        settle(release, release->period->once->result == NULL ? err : NULL);
-        turn_to_period(release);
+    if (release->record != NULL)
+        return release->extension->on_released(release, request);
+    if (release->partner != NULL) {
+        settle(release, release->partner->once->result == NULL ? err : NULL);
+        turn_to_partner(release);
         if (hf__now_us() < request->deadline_us)
             return true;
         request->status = fail_unsent(request);
     }
     settle(release, err);
-    if (request->complete && release->status == HF_OK && lock->calendar != NULL)
-        release->record =
-            hf__job_record_begin(hf__job_record_of_success(lock, release->lost_output ? -1 : release->took_ms), request,
-                                 request->deadline_us, time_is_short(release));
-    return release->record != NULL || record_end(release, request);
+    return release->extension != NULL && release->extension->on_released(release, request);
 }
 
 bool hf__release_on_reply(hf__release *release, hf_error *err)
@@ -537,7 +491,8 @@ void hf__release_and_free(hf_lock *lock)
 
     release_all_of_handle(lock, hf__after_ms(hf__now_us(), client->server_timeout_ms));
     hf__wakeup_close(&lock->has_lost);
-    hf__calendar_free(lock->calendar);
+    if (lock->extension != NULL)
+        lock->extension->free(lock->extension_state);
     free(lock->result);
     free(lock);
     hf__client_unref(client);
@@ -567,9 +522,10 @@ static void release_now(hf_client *client, hf__release *release, int64_t bound_u
 static void leave_to_renewer(hf__release *release, int64_t now_us)
 {
     hf__pending_release_add_unsent(release->held, release->request.keep_ms, now_us);
-    if (release->period != NULL)
-        hf__pending_release_add_unsent(release->period, 0, now_us);
-    record_end(release, NULL);
+    if (release->partner != NULL)
+        hf__pending_release_add_unsent(release->partner, 0, now_us);
+    if (release->extension != NULL)
+        release->extension->on_released(release, NULL);
 }
 
 /* Under the mutex. Judges by the last release whether the others would take long, one after the other. */

@@ -8,6 +8,7 @@
 
 #include <holdfast/store.h>
 
+#include "core/client/extension.h"
 #include "core/client/window.h"
 
 struct hf__acquire;
@@ -20,14 +21,15 @@ typedef struct hf__release {
     hf_lock               *lock;
     struct hf__result     *result; /* of hf_complete(), until the grant takes it over */
     hf_request             request;
-    hf__window_entry       entry;   /* the driver zeroes it, and sets `wake` if the release may wait */
-    struct hf__acquire    *next;    /* the local waiter to hand over to, or NULL */
-    hf_claim               claim;   /* a copy for a downgrade, because the grant lives on */
-    struct hf__held_grant *period;  /* a job's period, until it replaces `held` */
-    struct hf__held_grant *record;  /* of a job's success or end, while it is written */
-    struct hf__held_grant *run;     /* a job's entry in its history, until it becomes `record` */
-    int64_t                took_ms; /* of a job's run */
-    bool                   completes, lost_output;
+    hf__window_entry       entry;       /* the driver zeroes it, and sets `wake` if the release may wait */
+    struct hf__acquire    *next;        /* the local waiter to hand over to, or NULL */
+    hf_claim               claim;       /* a copy for a downgrade, because the grant lives on */
+    struct hf__held_grant *partner;     /* until it replaces `held` */
+    const hf__extension   *extension;   /* or NULL; the next three are its own */
+    struct hf__held_grant *record;      /* the claim whose request follows the release */
+    struct hf__held_grant *last_record; /* until it becomes `record` */
+    int64_t                took_ms;
+    bool                   completes;
     int                    status; /* so far */
     bool                   was_lost;
     bool                   downgrade; /* the grant stays, in shared mode */
@@ -54,7 +56,7 @@ int64_t hf__release_waits_until(const hf__release *release);
 bool hf__release_end_wait(hf__release *release);
 
 /* Handles the store's reply, or its absence. Returns true if release->request is to be begun again, which happens only
- * for a job. Otherwise release->status is final. */
+ * with an extension. Otherwise release->status is final. */
 bool hf__release_on_reply(hf__release *release, hf_error *err);
 
 /* Implements hf_release() for a single lock. After bound_us the release becomes a pending release. */

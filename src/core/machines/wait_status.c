@@ -36,7 +36,7 @@ static bool store_is_silent(const hf__acquire *a, int64_t now_us)
 
     if (a->phase == HF__PHASE_WINDOW)
         return a->status == HF_OK && now_us >= hf__after_ms(a->begun_us, patience_ms);
-    return (a->phase == HF__PHASE_ATTEMPT || a->phase == HF__PHASE_JOB) &&
+    return (a->phase == HF__PHASE_ATTEMPT || a->phase == HF__PHASE_EXTENSION) &&
            now_us >= hf__after_ms(a->sent_us, patience_ms);
 }
 

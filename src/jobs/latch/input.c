@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#include "core/values/job.h"
+#include "jobs/values/job.h"
 
 #define STEPS_MAX 2 /* a consumer's period of 25 hours may touch three of its input's */
 

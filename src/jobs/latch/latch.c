@@ -13,8 +13,8 @@
 #include "base/time/clock.h"
 #include "core/client/client.h"
 #include "core/values/holder.h"
-#include "core/values/job.h"
 #include "jobs/timeline/timeline.h"
+#include "jobs/values/job.h"
 
 #define TICK_MS 250
 #define HOLDERS_TICK_MS 750

@@ -9,9 +9,9 @@
 #include "base/name.h"
 #include "base/table.h"
 #include "core/client/scan.h"
-#include "core/values/job.h"
 #include "jobs/reports/state.h"
 #include "jobs/reports/trailing.h"
+#include "jobs/values/job.h"
 
 typedef struct listed_job {
     UT_hash_handle  hh;

@@ -7,7 +7,7 @@
 #include <sys/param.h>
 
 #include "base/time/clock.h"
-#include "core/values/job.h"
+#include "jobs/values/job.h"
 
 #define START_MAX_MS INT64_C(3600000) /* a scheduler may start a job this late, but within half of its period */
 

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/time/clock.h"
-#include "core/values/history.h"
+#include "jobs/values/history.h"
 
 /* A run writes its end a few requests after its release. The reader allows that much time. */
 #define END_MS 200

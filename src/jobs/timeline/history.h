@@ -3,7 +3,7 @@
 #ifndef HF_JOBS_HISTORY_H
 #define HF_JOBS_HISTORY_H
 
-#include "core/drivers/series.h"
+#include "jobs/timeline/records.h"
 
 #define HF_HISTORY_MAX (2 * (HF_HISTORY_RING + 1))
 

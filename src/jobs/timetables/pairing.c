@@ -15,8 +15,8 @@
 #include <stdlib.h>
 
 #include "base/time/cron_period.h"
-#include "core/values/job.h"
 #include "jobs/timetables/timetable.h"
+#include "jobs/values/job.h"
 
 #define DAY_MS INT64_C(86400000)
 #define PERIODS 64     /* so many are looked at */

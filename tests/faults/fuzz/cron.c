@@ -2,8 +2,8 @@
 /* Arbitrary bytes as a job's `every` with a label on a second line, and as the note of a job's record. */
 #include "base/time/cron_format.h"
 #include "base/time/cron_text.h"
-#include "core/values/job.h"
 #include "faults/fuzz/fuzz.h"
+#include "jobs/values/job.h"
 
 #define BERLIN "CET-1CEST,M3.5.0,M10.5.0/3"
 #define SPRING_MS INT64_C(1774746000000) /* the changes of 2026 */

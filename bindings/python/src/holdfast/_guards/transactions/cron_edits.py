@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 """Finds the work that a job has done before its cron expression was edited, by the database's marks alone.
 
-The library's rules (src/core/machines/job_edit.h) need a store's records. A mark has only its scheduled time.
+The library's rules (src/jobs/runs/edit.h) need a store's records. A mark has only its scheduled time.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Clients of all versions must agree on these names, notes and times. */
-#include "core/values/job.h"
+#include "jobs/values/job.h"
 
 #include <inttypes.h>
 #include <stdio.h>

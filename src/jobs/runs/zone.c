@@ -1,14 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* See job_zone.h. */
-#include "core/machines/job_zone.h"
+/* See zone.h. */
+#include "jobs/runs/zone.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "base/error.h"
 #include "base/name.h"
-#include "core/client/lock.h"
-#include "core/values/job.h"
+#include "jobs/values/job.h"
 
 #define OFFSET_SIZE 32
 #define SHOWN_JOB 100
@@ -16,7 +15,7 @@
 
 bool hf__job_zone_is_unchecked(const hf__job_acquire *job)
 {
-    return !job->knows_zone && job->lock->calendar->zone_is_default && hf__every_is_cron(job->period.every);
+    return !job->knows_zone && job->handle->calendar->zone_is_default && hf__every_is_cron(job->period.every);
 }
 
 static const char *show_offset(char text[OFFSET_SIZE], const hf__zone *zone, int64_t at_ms)
@@ -39,7 +38,7 @@ static int refuse(const hf_lock *lock, const hf__period *ran, const hf_holder *w
                     hf__name_show(lock->name, lock->name_len, name, sizeof name),
                     hf__name_show(writer->host, strnlen(writer->host, sizeof writer->host), host, sizeof host),
                     show_offset(theirs, &(hf__zone){.rule = schedule.rule}, ran->scheduled_ms),
-                    show_offset(ours, &lock->calendar->zone, ran->scheduled_ms));
+                    show_offset(ours, &hf__job_handle_of(lock)->calendar->zone, ran->scheduled_ms));
 }
 
 int hf__job_zone_check(hf__job_acquire *job, const hf_holder *writer, hf_error *err)
@@ -50,5 +49,6 @@ int hf__job_zone_check(hf__job_acquire *job, const hf_holder *writer, hf_error *
     if (!hf__job_zone_is_unchecked(job) || !hf__job_note_parse(&ran, &clock_ms, writer->note))
         return HF_OK;
     job->knows_zone = hf__every_is_cron(ran.every);
-    return hf__job_zone_differs(&ran, &job->period, job->lock->calendar) ? refuse(job->lock, &ran, writer, err) : HF_OK;
+    return hf__job_zone_differs(&ran, &job->period, job->handle->calendar) ? refuse(job->lock, &ran, writer, err)
+                                                                           : HF_OK;
 }

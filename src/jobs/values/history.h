@@ -8,10 +8,10 @@
  *      #holdfast-job.other:NAME            counts the other runs
  *      #holdfast-job.24:NAME to .47        their entries
  */
-#ifndef HF_CORE_HISTORY_H
-#define HF_CORE_HISTORY_H
+#ifndef HF_JOBS_VALUES_HISTORY_H
+#define HF_JOBS_VALUES_HISTORY_H
 
-#include "core/values/job.h"
+#include "jobs/values/job.h"
 
 #define HF_HISTORY_PREFIX HF_JOB_INFIX "."
 #define HF_HISTORY_OTHER HF_HISTORY_PREFIX "other:"

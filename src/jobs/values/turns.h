@@ -8,10 +8,10 @@
  * - The 09:00 before it has run, or has a mark if it is not among the six, and 17:00 has run twice since.
  * - A run of 09:00 lies between the runs for two successive times of 17:00.
  */
-#ifndef HF_CORE_JOB_TURNS_H
-#define HF_CORE_JOB_TURNS_H
+#ifndef HF_JOBS_TURNS_H
+#define HF_JOBS_TURNS_H
 
-#include "core/values/history.h"
+#include "jobs/values/history.h"
 
 /* What the entries have shown so far. It begins as all zero. The times are scheduled times. */
 typedef struct hf__job_turns {

@@ -8,12 +8,13 @@
  *   longest `keep`, which is the remedy of a client that cannot force a run.
  * - Otherwise it fails, because nobody can tell whether the work was done.
  *
- * Each read is a probe (grants/job_record.h). All functions run under the mutex.
+ * Each read is a probe (record.h). All functions run under the mutex.
  */
-#ifndef HF_CORE_JOB_PAST_H
-#define HF_CORE_JOB_PAST_H
+#ifndef HF_JOBS_PAST_H
+#define HF_JOBS_PAST_H
 
-#include "core/client/acquire_state.h"
+#include "core/client/once.h"
+#include "jobs/runs/state.h"
 
 /* Chooses the first step if the call names such a period. */
 void hf__job_past_begin(hf__job_acquire *job);

@@ -4,12 +4,12 @@
  * has its zone, and a caller that was given no zone must agree with it.
  *
  * The caller reads that record while it holds the job's name, because a new job's first callers may start together. A
- * late call may have met the record before (job_edit.h). These functions run under the mutex.
+ * late call may have met the record before (edit.h). These functions run under the mutex.
  */
-#ifndef HF_CORE_JOB_ZONE_H
-#define HF_CORE_JOB_ZONE_H
+#ifndef HF_JOBS_ZONE_H
+#define HF_JOBS_ZONE_H
 
-#include "core/client/acquire_state.h"
+#include "jobs/runs/state.h"
 
 /* Whether the caller has yet to read the record. */
 bool hf__job_zone_is_unchecked(const hf__job_acquire *job);

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* See job_clock.h. */
-#include "core/values/job_clock.h"
+/* See clock.h. */
+#include "jobs/values/clock.h"
 
 #include <stdlib.h>
 #include <sys/param.h>
 
 #include "base/time/clock.h"
-#include "core/values/job.h"
+#include "jobs/values/job.h"
 
 #define AGREE_MS 10000   /* clocks count as equal within this, which also covers the writer's unknown lease */
 #define DELAYED_MS 30000 /* a record whose writing was retried looks as if its clock were behind */

@@ -1,15 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* See job_past.h. */
-#include "core/machines/job_past.h"
+/* See past.h. */
+#include "jobs/runs/past.h"
 
 #include <sys/param.h>
 
 #include "base/error.h"
 #include "base/name.h"
 #include "base/time/clock.h"
-#include "core/client/lock.h"
-#include "core/grants/job_record.h"
-#include "core/values/job.h"
+#include "jobs/runs/record.h"
+#include "jobs/values/job.h"
 
 #define SHOWN_JOB 100
 
@@ -20,15 +19,15 @@ static int64_t age_ms(int64_t at_ms)
 
 static bool is_beyond_grace(const hf__job_acquire *job, int64_t at_ms)
 {
-    return age_ms(at_ms) > hf__job_grace_ms(job->lock->calendar, &job->period);
+    return age_ms(at_ms) > hf__job_grace_ms(job->handle->calendar, &job->period);
 }
 
 void hf__job_past_begin(hf__job_acquire *job)
 {
-    const hf_lock    *lock = job->lock;
     const hf__period *period = &job->period;
 
-    if (lock->named.label[0] != '\0' && lock->forgotten_ms != period->start_ms && is_beyond_grace(job, period->end_ms))
+    if (job->handle->named.label[0] != '\0' && job->handle->forgotten_ms != period->start_ms &&
+        is_beyond_grace(job, period->end_ms))
         job->probe = (hf__job_probe){.step = HF__PROBE_OLD_COUNT,
                                      .has_gap = age_ms(period->start_ms) > hf__job_record_keep_ms(period)};
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* Finding and breaking the periods of a job, by its record (job.h). */
-#ifndef HF_CORE_JOB_ADMIN_H
-#define HF_CORE_JOB_ADMIN_H
+#ifndef HF_JOBS_PERIODS_H
+#define HF_JOBS_PERIODS_H
 
 #include "core/client/scan.h"
 

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* What a job (job.h) adds to the state machine in acquire.c. All functions run under the mutex. */
-#ifndef HF_CORE_JOB_ACQUIRE_H
-#define HF_CORE_JOB_ACQUIRE_H
+/* The claim on a job's period, until the caller has the grant. All functions run under the mutex. */
+#ifndef HF_JOBS_PERIOD_H
+#define HF_JOBS_PERIOD_H
 
-#include "core/client/acquire_state.h"
+#include "jobs/runs/state.h"
 
 #define HF_JOB_LOOK_MS 10000 /* a waiter attempts at least this often, which is well within hf__job_grace_ms() */
 
-/* Fixes the period. It needs no mutex. */
-void hf__job_acquire_init(hf__job_acquire *job, hf_lock *lock, int64_t now_us);
+/* Fixes the period of an acquire that began at begun_us. */
+void hf__job_acquire_init(hf__job_acquire *job, hf_lock *lock, int64_t begun_us);
 
 /* Returns a new claim on the period, or NULL if out of memory. */
 hf__held_grant *hf__job_acquire_claim(const hf__job_acquire *job, int64_t now_us);
@@ -17,15 +17,13 @@ hf__held_grant *hf__job_acquire_claim(const hf__job_acquire *job, int64_t now_us
 int hf__job_acquire_saw_undone(hf__job_acquire *job, int64_t sent_us, int64_t now_us, hf_error *err);
 
 /* Begins the record of this run, and at the next call its entry in the history; or leaves that for `later`
- * (job_record.h). Returns true if *request is to be sent. */
+ * (record.h). Returns true if *request is to be sent. */
 bool hf__job_acquire_record(hf__job_acquire *job, hf_request *request, int64_t deadline_us, bool later);
 
 /* The confirmation repeats the period's attempt. It counts the try (contract 22), renews the lease, and finds a break.
  * The second function takes its reply, and returns true if the period is still held. */
-void hf__job_acquire_confirm(hf__job_acquire *job, hf_request *request, int64_t deadline_us, int64_t now_us);
-bool hf__job_acquire_confirmed(hf__job_acquire *job, const hf_request *request, int64_t now_us);
-
-/* Ends the period's grant locally, and returns it for the caller to release. */
-hf__held_grant *hf__job_acquire_drop(hf__job_acquire *job, int64_t now_us);
+void hf__job_acquire_confirm(hf__job_acquire *job, hf__held_grant *grant, hf_request *request, int64_t deadline_us,
+                             int64_t now_us);
+bool hf__job_acquire_confirmed(hf__job_acquire *job, hf__held_grant *grant, const hf_request *request, int64_t now_us);
 
 #endif

@@ -4,8 +4,8 @@
  * and the reader's clock is compared with the result. Only the store knows how old the record is. So the period moves
  * to where the reader's clock stood when the record was written.
  */
-#ifndef HF_CORE_JOB_CLOCK_H
-#define HF_CORE_JOB_CLOCK_H
+#ifndef HF_JOBS_CLOCK_H
+#define HF_JOBS_CLOCK_H
 
 #include "base/time/calendar.h"
 

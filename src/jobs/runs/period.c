@@ -1,25 +1,30 @@
 /* SPDX-License-Identifier: MIT */
-/* The claim on a period, from the start of an acquire until the caller has the grant. */
-#include "core/machines/job_acquire.h"
+/* See period.h. */
+#include "jobs/runs/period.h"
 
 #include <sys/param.h>
 
 #include "base/error.h"
 #include "base/time/clock.h"
 #include "core/client/client.h"
-#include "core/client/lock.h"
-#include "core/grants/job_entry.h"
-#include "core/grants/job_record.h"
-#include "core/values/job.h"
+#include "jobs/runs/entry.h"
+#include "jobs/runs/record.h"
+#include "jobs/values/job.h"
 
-void hf__job_acquire_init(hf__job_acquire *job, hf_lock *lock, int64_t now_us)
+/* The acquire may have waited for the handle, and its period is that of the call. */
+void hf__job_acquire_init(hf__job_acquire *job, hf_lock *lock, int64_t begun_us)
 {
-    *job = (hf__job_acquire){.lock = lock, .period = hf__lock_period(lock)};
-    job->called_ms = MIN(lock->begun_ms > 0 ? lock->begun_ms : INT64_MAX, hf__wall_us() / HF_US_PER_MS);
-    job->end_us = now_us + (job->period.end_ms * HF_US_PER_MS - hf__wall_us());
+    hf__job_handle *handle = hf__job_handle_of(lock);
+    int64_t         begun_wall_us = hf__wall_us() - (hf__now_us() - begun_us);
+    bool            is_named = handle->named.label[0] != '\0';
+
+    *job = (hf__job_acquire){.lock = lock, .handle = handle};
+    job->called_ms = MIN(handle->begun_ms > 0 ? handle->begun_ms : INT64_MAX, begun_wall_us / HF_US_PER_MS);
+    job->period = handle->period = is_named ? handle->named : hf__job_period(handle->calendar, job->called_ms);
+    job->end_us = begun_us + (job->period.end_ms * HF_US_PER_MS - begun_wall_us);
     job->undone_us = INT64_MIN; /* the period may have ended before this host booted */
-    if (lock->named.label[0] != '\0')
-        job->undone_us = now_us; /* the caller knows that it is late */
+    if (is_named)
+        job->undone_us = begun_us; /* the caller knows that it is late */
 }
 
 /* The claim is held while the caller waits for the name. So it gets a long lease only with the confirmation. */
@@ -27,7 +32,7 @@ hf__held_grant *hf__job_acquire_claim(const hf__job_acquire *job, int64_t now_us
 {
     hf_lock        *lock = job->lock;
     hf_once_terms   terms = lock->terms;
-    int64_t         keep_ms = hf__ms_until(job->end_us, now_us) + hf__job_grace_ms(lock->calendar, &job->period);
+    int64_t         keep_ms = hf__ms_until(job->end_us, now_us) + hf__job_grace_ms(job->handle->calendar, &job->period);
     hf_period       period;
     hf__held_grant *held;
 
@@ -45,7 +50,7 @@ int hf__job_acquire_saw_undone(hf__job_acquire *job, int64_t sent_us, int64_t no
 {
     int64_t from_us = job->undone_us > job->end_us ? job->undone_us : job->end_us;
 
-    if (now_us - from_us > hf__job_grace_ms(job->lock->calendar, &job->period) / 2 * HF_US_PER_MS)
+    if (now_us - from_us > hf__job_grace_ms(job->handle->calendar, &job->period) / 2 * HF_US_PER_MS)
         return hf__fail(err, HF_EUNREACHABLE,
                         "the period %s ended while this waiter was paused or cut off from the store, so it may be done "
                         "already; call again for the current period",
@@ -60,9 +65,7 @@ bool hf__job_acquire_record(hf__job_acquire *job, hf_request *request, int64_t d
     int64_t         now_us = hf__now_us();
     hf__held_grant *next;
 
-    if (job->grant->state != HF__GRANT_HELD)
-        return false;
-    next = job->recorded ? hf__job_entry_start(job->lock->entry) : hf__job_record_of_run(job->lock, &job->period);
+    next = job->recorded ? hf__job_entry_start(job->handle->entry) : hf__job_record_of_run(job->lock, &job->period);
     job->recorded = true; /* the renewer repeats a failed write */
     if (next != NULL && next->optional)
         deadline_us = MIN(now_us + (deadline_us - now_us) / 2, hf__after_ms(now_us, job->verdict.lease_ms / 4));
@@ -70,20 +73,20 @@ bool hf__job_acquire_record(hf__job_acquire *job, hf_request *request, int64_t d
     return job->record != NULL;
 }
 
-void hf__job_acquire_confirm(hf__job_acquire *job, hf_request *request, int64_t deadline_us, int64_t now_us)
+void hf__job_acquire_confirm(hf__job_acquire *job, hf__held_grant *grant, hf_request *request, int64_t deadline_us,
+                             int64_t now_us)
 {
-    hf__held_grant_fill_attempt(job->grant, request, deadline_us, now_us);
-    job->claim = job->grant->claim;
+    hf__held_grant_fill_attempt(grant, request, deadline_us, now_us);
+    job->claim = grant->claim;
     job->claim.lease_ms = hf__lock_lease_ms(job->lock);
-    hf__held_grant_note_request(job->grant, job->claim.lease_ms, deadline_us);
+    hf__held_grant_note_request(grant, job->claim.lease_ms, deadline_us);
     job->sent_us = now_us;
     request->claim = &job->claim;
 }
 
-bool hf__job_acquire_confirmed(hf__job_acquire *job, const hf_request *request, int64_t now_us)
+bool hf__job_acquire_confirmed(hf__job_acquire *job, hf__held_grant *grant, const hf_request *request, int64_t now_us)
 {
     const hf_verdict *verdict = &request->verdict;
-    hf__held_grant   *grant = job->grant;
     hf_renewal        renewal = {
                .answer = verdict->answer == HF_GRANTED ? HF_RENEWAL_RENEWED : HF_RENEWAL_GONE,
                .lease_ms = MIN(verdict->lease_ms, job->claim.lease_ms),
@@ -102,15 +105,4 @@ bool hf__job_acquire_confirmed(hf__job_acquire *job, const hf_request *request, 
     }
     hf__held_grant_renewed(grant, &renewal, job->sent_us, now_us);
     return grant->state == HF__GRANT_HELD;
-}
-
-/* No other caller had done the period when the last successful renewal was sent. */
-hf__held_grant *hf__job_acquire_drop(hf__job_acquire *job, int64_t now_us)
-{
-    hf__held_grant *grant = job->grant;
-
-    job->grant = NULL;
-    job->undone_us = grant->deadline_us - grant->claim.lease_ms * HF_US_PER_MS;
-    hf__held_grant_end(grant, now_us);
-    return grant;
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* See job_turns.h. */
-#include "core/values/job_turns.h"
+/* See turns.h. */
+#include "jobs/values/turns.h"
 
 #include <string.h>
 

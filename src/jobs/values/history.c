@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Clients of all versions must agree on these names and notes. */
-#include "core/values/history.h"
+#include "jobs/values/history.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* See job_admin.h. */
-#include "core/drivers/job_admin.h"
+/* See periods.h. */
+#include "jobs/admin/periods.h"
 
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
 #include "core/client/client.h"
-#include "core/drivers/series.h"
+#include "jobs/timeline/records.h"
 
 /* ------------------------------------------------------------------ listing ----------------------------------- */
 

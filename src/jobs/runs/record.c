@@ -1,23 +1,34 @@
 /* SPDX-License-Identifier: MIT */
 /* The two requests that write a record, or an entry of the history. */
-#include "core/grants/job_record.h"
+#include "jobs/runs/record.h"
 
+#include <stdlib.h>
 #include <sys/param.h>
 
 #include "base/time/clock.h"
 #include "core/client/client.h"
-#include "core/client/lock.h"
-#include "core/client/once.h"
-#include "core/grants/job_entry.h"
 #include "core/grants/pending_release.h"
-#include "core/values/job.h"
+#include "jobs/runs/entry.h"
+#include "jobs/values/job.h"
 
 #define PROBE_LEASE_MS 2000 /* needs to outlast only the attempt */
 
 /* A period that is made up would move the job's last success back, and a future one would silence its alert. */
 static bool is_recorded(const hf_lock *lock, const hf__period *period)
 {
-    return lock->named.label[0] == '\0' || period->start_ms == hf__job_period(lock->calendar, lock->begun_ms).start_ms;
+    const hf__job_handle *job = hf__job_handle_of(lock);
+
+    return job->named.label[0] == '\0' || period->start_ms == hf__job_period(job->calendar, job->begun_ms).start_ms;
+}
+
+static bool on_written_by_renewer(hf__held_grant *record, const hf_request *attempt)
+{
+    bool            stays = hf__job_entry_on_attempt(record, attempt);
+    hf__held_grant *entry = hf__job_entry_start(record->once->follower);
+
+    if (entry != NULL)
+        hf__pending_release_add_attempt(entry, hf__now_us());
+    return stays;
 }
 
 static hf__held_grant *record_new(hf_lock *lock, const char *prefix, const hf__period *period)
@@ -32,6 +43,7 @@ static hf__held_grant *record_new(hf_lock *lock, const char *prefix, const hf__p
         lock->client->stats.unrecorded++;
         return NULL;
     }
+    record->once->on_settled = on_written_by_renewer;
     record->claim.fair = false;
     if (record->claim.lease_ms > HF_JOB_RECORD_LEASE_MS)
         record->claim.lease_ms = HF_JOB_RECORD_LEASE_MS;
@@ -46,13 +58,14 @@ hf__held_grant *hf__job_record_of_run(hf_lock *lock, const hf__period *period)
     if (record == NULL)
         return NULL;
     record->optional = other;
-    lock->entry = hf__job_entry_new(lock, period, record);
+    hf__job_handle_of(lock)->entry = hf__job_entry_new(lock, period, record);
     return record;
 }
 
 hf__held_grant *hf__job_record_of_success(hf_lock *lock, int64_t took_ms)
 {
-    hf__held_grant *record = is_recorded(lock, &lock->period) ? record_new(lock, HF_JOB_DONE, &lock->period) : NULL;
+    const hf__period *period = &hf__job_handle_of(lock)->period;
+    hf__held_grant   *record = is_recorded(lock, period) ? record_new(lock, HF_JOB_DONE, period) : NULL;
 
     if (record != NULL)
         hf__job_note_add_duration(record->once->note, took_ms);
@@ -80,6 +93,13 @@ hf__held_grant *hf__job_probe_new(hf_lock *lock, const char *name, bool is_of_pe
     held->claim.fair = false;
     held->claim.lease_ms = MIN(held->claim.lease_ms, PROBE_LEASE_MS);
     return held;
+}
+
+void hf__mark_restore(hf__mark *mark, const hf_holder *writer)
+{
+    free(mark->result);
+    *mark = (hf__mark){.status = HF_DONE, .done = true, .holder = *writer, .result = hf__result_new(NULL, 0)};
+    mark->holder.note[0] = '\0';
 }
 
 hf__held_grant *hf__job_record_begin(hf__held_grant *record, hf_request *request, int64_t deadline_us, bool later)
@@ -122,7 +142,7 @@ hf__held_grant *hf__job_record_on_reply(hf__held_grant *record, hf_request *requ
     return NULL;
 }
 
-hf__held_grant *hf__job_record_end(hf__held_grant **entry, int state, int64_t took_ms, hf_request *request)
+hf__held_grant *hf__job_record_end(hf__held_grant **entry, int state, hf_request *request)
 {
     hf__held_grant *held = *entry;
     int64_t         now_us = hf__now_us();
@@ -130,7 +150,7 @@ hf__held_grant *hf__job_record_end(hf__held_grant **entry, int state, int64_t to
     *entry = NULL;
     if (held == NULL)
         return NULL;
-    if (!hf__job_entry_end(held, state, took_ms)) {
+    if (!hf__job_entry_end(held, state)) {
         hf__held_grant_unref(held);
         return NULL;
     }

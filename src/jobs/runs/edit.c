@@ -1,26 +1,25 @@
 /* SPDX-License-Identifier: MIT */
-/* See job_edit.h. */
-#include "core/machines/job_edit.h"
+/* See edit.h. */
+#include "jobs/runs/edit.h"
 
 #include <sys/param.h>
 
 #include "base/time/clock.h"
-#include "core/client/lock.h"
-#include "core/grants/job_record.h"
 #include "core/grants/pending_release.h"
-#include "core/machines/job_zone.h"
-#include "core/values/job.h"
+#include "jobs/runs/record.h"
+#include "jobs/runs/zone.h"
+#include "jobs/values/job.h"
 
 #define ENTRIES 6 /* so many are read, since a call that may not wait has one server timeout for all requests */
 
 void hf__job_edit_begin(hf__job_acquire *job)
 {
-    const hf_lock    *lock = job->lock;
     const hf__period *period = &job->period;
-    bool              is_explicit = lock->named.label[0] != '\0' || lock->forgotten_ms == period->start_ms;
-    bool              is_cron = hf__every_is_cron(period->every);
-    int64_t           due_ms = is_cron ? period->scheduled_ms : period->start_ms;
-    bool is_late = (is_cron || hf__calendar_is_local(lock->calendar)) && job->called_ms - due_ms > HF_JOB_ON_TIME_MS;
+    bool    is_explicit = job->handle->named.label[0] != '\0' || job->handle->forgotten_ms == period->start_ms;
+    bool    is_cron = hf__every_is_cron(period->every);
+    int64_t due_ms = is_cron ? period->scheduled_ms : period->start_ms;
+    bool    is_late =
+        (is_cron || hf__calendar_is_local(job->handle->calendar)) && job->called_ms - due_ms > HF_JOB_ON_TIME_MS;
 
     job->probe = (hf__job_probe){.step = is_late && !is_explicit ? HF__PROBE_RECORD : HF__PROBE_NONE};
 }
@@ -120,7 +119,7 @@ static void compare_with_run(hf__job_acquire *job, int64_t run_ms)
 
     if (is_earlier && hf__job_run_covers(&probe->period, run_ms, &job->period))
         begin_history(job);
-    else if (is_earlier && hf__job_was_moved_later(&probe->period, &job->period, &job->lock->calendar->zone))
+    else if (is_earlier && hf__job_was_moved_later(&probe->period, &job->period, &job->handle->calendar->zone))
         probe->step = HF__PROBE_SEEN;
     else
         choose_next_record(probe);
@@ -169,7 +168,7 @@ static int take_period(hf__job_acquire *job, hf__mark *mark)
         choose_next_record(&job->probe);
         return HF_OK;
     }
-    job->lock->period = job->probe.period;
+    job->handle->period = job->probe.period;
     if (job->probe.is_first_sight && (sight = hf__job_record_of_sight(job->lock, &job->period)) != NULL)
         hf__pending_release_add_attempt(sight, hf__now_us());
     return HF_DONE;

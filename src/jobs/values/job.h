@@ -4,18 +4,18 @@
  *
  *      NAME                                a plain mutex, which keeps runs apart
  *      NAME#holdfast-period-EVERY-LABEL    an ordinary once
- *      #holdfast-job:NAME                  a record of the last run (job_record.h)
+ *      #holdfast-job:NAME                  a record of the last run (record.h)
  *      #holdfast-job-done:NAME             a record of the last success
  *      #holdfast-job-expected:NAME         a record of the period in which the job was first expected
- *      #holdfast-job.seen:NAME             a record of the last period that was skipped as a moved time (job_edit.h)
+ *      #holdfast-job.seen:NAME             a record of the last period that was skipped as a moved time (edit.h)
  *
  * The records of all jobs sort together, so a list of jobs passes over no other marks.
  *
  * An acquire takes the period, then NAME, writes the record, and confirms the period. No caller waits for a period
  * while it holds NAME. A release frees NAME, then completes or frees the period, and records a success.
  */
-#ifndef HF_CORE_JOB_H
-#define HF_CORE_JOB_H
+#ifndef HF_JOBS_JOB_H
+#define HF_JOBS_JOB_H
 
 #include "base/time/calendar.h"
 

@@ -7,13 +7,14 @@
  * All functions run under the mutex. Those with a request return a claim if the caller must send *request and then call
  * hf__job_record_on_reply(), and otherwise NULL.
  */
-#ifndef HF_CORE_JOB_RECORD_H
-#define HF_CORE_JOB_RECORD_H
+#ifndef HF_JOBS_RECORD_H
+#define HF_JOBS_RECORD_H
 
-#include "base/time/calendar.h"
+#include "core/client/once.h"
 #include "core/grants/held_grant.h"
+#include "jobs/runs/state.h"
 
-/* These return a new record or NULL. The first also sets lock->entry (job_entry.h). */
+/* These return a new record or NULL. The first also sets the handle's entry (entry.h). */
 hf__held_grant *hf__job_record_of_run(hf_lock *lock, const hf__period *period);
 hf__held_grant *hf__job_record_of_success(hf_lock *lock, int64_t took_ms);
 hf__held_grant *hf__job_record_of_sight(hf_lock *lock, const hf__period *period);
@@ -23,12 +24,15 @@ hf__held_grant *hf__job_record_of_sight(hf_lock *lock, const hf__period *period)
  * of a period has the handle's digest instead, and waits for a run in progress. Returns NULL if out of memory. */
 hf__held_grant *hf__job_probe_new(hf_lock *lock, const char *name, bool is_of_period);
 
+/* Replaces a probe's mark by that of a success which only the job's records still know. It has no result. */
+void hf__mark_restore(hf__mark *mark, const hf_holder *writer);
+
 /* Takes over a record or an entry, which may be NULL. */
 hf__held_grant *hf__job_record_begin(hf__held_grant *record, hf_request *request, int64_t deadline_us, bool later);
 hf__held_grant *hf__job_record_on_reply(hf__held_grant *record, hf_request *request);
 
 /* Takes over *entry, which may be NULL, and writes the end of its run. The request keeps its deadline. Without one, the
  * renewer does the writing. */
-hf__held_grant *hf__job_record_end(hf__held_grant **entry, int state, int64_t took_ms, hf_request *request);
+hf__held_grant *hf__job_record_end(hf__held_grant **entry, int state, hf_request *request);
 
 #endif

@@ -3,7 +3,7 @@
  * An edit of a cron expression creates scheduled times in the past, which have no marks. So a late call that has got
  * its period first asks whether a run of another schedule has done that work. It reads the record of the last run, and
  * then that of the last success. If one of them covers the call's time, the mark of that record's period decides.
- * Before that, the call reads the history, because the job may have two expressions at once (values/job_turns.h).
+ * Before that, the call reads the history, because the job may have two expressions at once (jobs/values/turns.h).
  *
  * The first of these cases that applies decides:
  * - The call runs if it names its period, is forced, or comes within a minute of its scheduled time.
@@ -18,12 +18,13 @@
  * If the mark of that success was removed, the call runs, but only until the mark would have expired by the call's own
  * `keep`. A call with a length above an hour gets the last success of a cron expression whose time is in its period.
  *
- * Each read is a probe (grants/job_record.h). All functions run under the mutex.
+ * Each read is a probe (record.h). All functions run under the mutex.
  */
-#ifndef HF_CORE_JOB_EDIT_H
-#define HF_CORE_JOB_EDIT_H
+#ifndef HF_JOBS_EDIT_H
+#define HF_JOBS_EDIT_H
 
-#include "core/client/acquire_state.h"
+#include "core/client/once.h"
+#include "jobs/runs/state.h"
 
 /* Chooses the first step, which is HF__PROBE_NONE if the call needs no probe. */
 void hf__job_edit_begin(hf__job_acquire *job);
@@ -32,7 +33,7 @@ void hf__job_edit_begin(hf__job_acquire *job);
 hf__held_grant *hf__job_edit_probe(const hf__job_acquire *job);
 
 /* Takes the mark that the probe has met, which is all zero if there was none. Returns HF_DONE if the work is done: the
- * handle then has the earlier period, and *mark is the answer. Returns a failure for a zone that differs (job_zone.h).
+ * handle then has the earlier period, and *mark is the answer. Returns a failure for a zone that differs (zone.h).
  * Otherwise it chooses the next step, and returns HF_OK. */
 int hf__job_edit_take(hf__job_acquire *job, hf__mark *mark, hf_error *err);
 

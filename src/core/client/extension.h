@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: MIT */
+/*
+ * A handle's extension takes over some steps of its acquires and releases, and builds them from those of
+ * machines/claim_steps.h. The handle owns its grant. Periodic jobs (src/jobs/runs) are the only extension.
+ *
+ * An extension may hold a grant on a derived name before it asks for the handle's own name. The two are partners: the
+ * core renews and loses them together. It releases the partner last, and gives it the result of hf_complete().
+ */
+#ifndef HF_CORE_EXTENSION_H
+#define HF_CORE_EXTENSION_H
+
+#include <holdfast/store.h>
+
+struct hf__acquire;
+struct hf__release;
+
+/* All functions but the last run under the mutex. */
+typedef struct hf__extension {
+    /* These two return an enum hf__acquire_next. The first begins an acquire that has just occupied the handle. */
+    int (*begin)(struct hf__acquire *a, int64_t now_us);
+    int (*on_reply)(struct hf__acquire *a, int64_t now_us);
+    void (*on_failure)(hf_lock *lock);
+
+    /* The grant is about to end in the client. */
+    void (*on_end)(struct hf__release *release, int64_t now_us);
+
+    /* Both partners are released. Returns true if *request is to be sent, and is then called again with the reply.
+     * If `request` is NULL, the renewer must send whatever is left. */
+    bool (*on_released)(struct hf__release *release, hf_request *request);
+
+    void (*free)(void *state);
+} hf__extension;
+
+#endif
