@@ -90,12 +90,13 @@ Limits
 
 from __future__ import annotations
 
+from typing import Optional
+
 from . import _libraries  # noqa: F401
 
 # isort: split
-from . import _native, _sqlalchemy_events
+from . import _connection, _factory, _native, _sqlalchemy_events
 from ._all import MultiLock
-from ._connection import Connection, DefaultConnection
 from ._decorator import PerCall
 from ._errors import (
     Busy,
@@ -120,7 +121,7 @@ from ._errors import (
     Unsupported,
     WaitBroken,
 )
-from ._factory import Factory, Options
+from ._factory import Options
 from ._follow import LockState
 from ._guards.checks import saves as _saves
 from ._guards.checks.escapes import allow_second_database
@@ -147,11 +148,11 @@ _saves.listen()
 
 
 def configure(
-    url: str | None = None,
+    url: Optional[str] = None,
     *,
-    note: str | None = None,
-    watchdog: Seconds | None = None,
-    server_timeout: Seconds | None = None,
+    note: Optional[str] = None,
+    watchdog: Optional[Seconds] = None,
+    server_timeout: Optional[Seconds] = None,
     require_shared: bool = False,
 ) -> Store:
     """Replace the default store, and return the new one. It connects on first use.
@@ -168,13 +169,13 @@ def configure(
     return default_store
 
 
-def _default_connection() -> Connection:
+def _default_connection() -> _connection.Connection:
     if not isinstance(default_store, Store):
         raise TypeError("holdfast.default_store must be a Store; for a URL, call holdfast.configure(url)")
     return default_store._connection
 
 
-_default = Factory(DefaultConnection(_default_connection))
+_default = _factory.Factory(_connection.DefaultConnection(_default_connection))
 lock = _default.lock
 fair = _default.fair
 reader = _default.reader
@@ -213,6 +214,7 @@ __all__ = [
     "OutdatedObject",
     "PerCall",
     "ResultLost",
+    "Seconds",
     "SerializationFailure",
     "Stale",
     "Store",

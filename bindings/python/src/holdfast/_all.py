@@ -4,16 +4,14 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING
+from typing import Optional
 
 from ._caller import Block, Caller
 from ._errors import InvalidArgument, Unsupported
 from ._grants import Grant
 from ._lock import Lock, OnLost
 from ._lock_base import Scheduler
-
-if TYPE_CHECKING:
-    from typing_extensions import Self
+from ._typing import Self
 
 
 class MultiLock(Lock):
@@ -26,7 +24,7 @@ class MultiLock(Lock):
         members: The tuple of its locks, in the order in which they were given.
     """
 
-    def __init__(self, members: Sequence[Lock], wait_ms: int, on_lost: OnLost | None) -> None:
+    def __init__(self, members: Sequence[Lock], wait_ms: int, on_lost: Optional[OnLost]) -> None:
         if not members:
             raise InvalidArgument("all() needs at least one lock")
         if any(type(member) is not Lock or member._reentrant for member in members):

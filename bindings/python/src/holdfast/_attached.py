@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, NoReturn
+from typing import NoReturn
 
 from ._caller import Block, Caller
 from ._connection import Connection
@@ -14,9 +14,7 @@ from ._lock import Lock
 from ._loss import LostEvent
 from ._native import Claim, signal_loss
 from ._options import Seconds, Spec
-
-if TYPE_CHECKING:
-    from typing_extensions import Self
+from ._typing import Self
 
 
 class AttachedLock(Lock):

@@ -9,7 +9,7 @@ import re
 from collections.abc import Callable, Coroutine, Iterator
 from itertools import zip_longest
 from types import AsyncGeneratorType, FunctionType, GeneratorType, MethodType
-from typing import TYPE_CHECKING, Any, NoReturn, TypeVar, cast
+from typing import TYPE_CHECKING, Any, NoReturn, Optional, TypeVar, cast
 
 from ._errors import InvalidArgument
 from ._options import Seconds
@@ -244,9 +244,9 @@ class PerCall:
         lock: Any = None,
         *,
         refresh: Any = (),
-        timeout: Seconds | None = None,
-        within: Seconds | None = None,
-        retries: int | None = None,
+        timeout: Optional[Seconds] = None,
+        within: Optional[Seconds] = None,
+        retries: Optional[int] = None,
     ) -> PerCall:
         """Return a decorator that also runs each call in a guarded transaction.
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from contextlib import suppress
 from datetime import datetime, timezone
-from typing import NamedTuple, NoReturn
+from typing import NamedTuple, NoReturn, Optional
 
 RawHolder = tuple[bytes, int, bytes, bytes, int, int]
 
@@ -27,7 +27,7 @@ class Holder(NamedTuple):
     pid: int
     program: str
     note: str
-    since: datetime | None
+    since: Optional[datetime]
     left: float
 
 
@@ -43,7 +43,7 @@ class Error(Exception):
             None for other exceptions, and if the exception comes from your database and not from the store.
     """
 
-    holder: Holder | None = None
+    holder: Optional[Holder] = None
     _is_counted = False  # in the metrics of transactions
 
 

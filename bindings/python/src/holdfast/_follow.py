@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 from collections.abc import AsyncIterator, Iterator
-from typing import NamedTuple
+from typing import NamedTuple, Optional
 
 from . import _aio, _green
 from ._connection import Connection
@@ -25,7 +25,7 @@ class LockState(NamedTuple):
     claims: tuple[str, ...] = ()  # their ids, which differ for each acquire
 
     @property
-    def holder(self) -> Holder | None:
+    def holder(self) -> Optional[Holder]:
         """The first of the holders, or None if there is none."""
         return self.holders[0] if self.holders else None
 

@@ -21,7 +21,22 @@ Entry = TypeVar("Entry")
 
 
 class _Method(Guarded):
-    """A subclass of the native method, whose instances can carry the method's name and docstring."""
+    """A native method that looks like the Python function which it wraps, without that function's journal."""
+
+    def __init__(self, method: Any, *_: object) -> None:
+        self._method = method
+        for name in ("__name__", "__qualname__", "__doc__", "__globals__"):
+            setattr(self, name, getattr(method, name))
+        journal = method.__code__.co_varnames[1]
+        self.__annotations__ = {name: hint for name, hint in method.__annotations__.items() if name != journal}
+
+    @property
+    def __signature__(self) -> object:
+        import inspect
+
+        signature = inspect.signature(self._method)
+        instance, _journal, *others = signature.parameters.values()
+        return signature.replace(parameters=[instance, *others])
 
 
 def _guard_in_python(
@@ -51,8 +66,6 @@ def guarded(
     def decorate(method: Any) -> Any:
         if sys.version_info >= (3, 14) and method.__name__ == "__enter__":
             return _guard_in_python(method, repair)
-        wrapper = _Method(method, repair, MethodType, method.__code__.co_argcount - 2)
-        vars(wrapper).update(__name__=method.__name__, __qualname__=method.__qualname__, __doc__=method.__doc__)
-        return wrapper
+        return _Method(method, repair, MethodType, method.__code__.co_argcount - 2)
 
     return decorate

@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Coroutine, Iterable, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import Any, Optional
 
 from . import _aio, _claims, _join, _plain
 from ._caller import Caller, runner
@@ -19,10 +19,7 @@ from ._lock_transaction import TransactionalLock
 from ._loss import LostEvent
 from ._options import Seconds, duration_ms
 from ._transaction import Refresh, Transaction
-
-if TYPE_CHECKING:
-    from typing_extensions import Self
-
+from ._typing import Self
 
 OnLost = Callable[["Lock"], object]
 
@@ -170,7 +167,7 @@ class Lock(TransactionalLock):
             for connection, spec in self._resolve()
         )
 
-    def acquire(self, blocking: bool = True, timeout: Seconds | None = -1) -> bool:
+    def acquire(self, blocking: bool = True, timeout: Optional[Seconds] = -1) -> bool:
         """Acquire the lock and return True, or return False if it stays busy. You must call `release()` after True.
 
         Args:
@@ -214,7 +211,7 @@ class Lock(TransactionalLock):
 
     # The next two are plain functions, so that they see the calling task and not one that wait_for() creates.
 
-    def acquire_async(self, blocking: bool = True, timeout: Seconds | None = -1) -> Coroutine[Any, Any, bool]:
+    def acquire_async(self, blocking: bool = True, timeout: Optional[Seconds] = -1) -> Coroutine[Any, Any, bool]:
         """Like `acquire()`, for asyncio, with the same `blocking` and `timeout`.
 
         If the call is cancelled, the caller neither holds the lock nor stays in its queue.
@@ -240,7 +237,7 @@ class Lock(TransactionalLock):
 
         return release()
 
-    def renew(self, lease: Seconds | None = None) -> None:
+    def renew(self, lease: Optional[Seconds] = None) -> None:
         """Extend the grant, so that it lasts for `lease` from now. The default is the lock's own lease.
 
         Only a lock with a fixed lease, or one from `attach()`, needs this call. It never shortens a grant: if 50 s are
@@ -272,7 +269,7 @@ class Lock(TransactionalLock):
         grant.targets = [(connection, spec._replace(kind="reader"))]
         grant.claims[0].downgrade()
 
-    def detach(self, lease: Seconds | None = None) -> str:
+    def detach(self, lease: Optional[Seconds] = None) -> str:
         """Turn the grant into a token, and return it. Another process can pass that text to `attach()`.
 
         The grant then outlives this process, and is no longer renewed. This object no longer holds it, so the end of a
@@ -300,9 +297,9 @@ class Lock(TransactionalLock):
         db: Any,
         *,
         refresh: Refresh = (),
-        timeout: Seconds | None = None,
-        within: Seconds | None = None,
-        retries: int | None = None,
+        timeout: Optional[Seconds] = None,
+        within: Optional[Seconds] = None,
+        retries: Optional[int] = None,
     ) -> Transaction[Self]:
         """Return a `Transaction`: a context manager and decorator that runs a guarded transaction under this lock.
 
@@ -354,8 +351,8 @@ class Lock(TransactionalLock):
         db: Any,
         *,
         refresh: Iterable[object] = (),
-        timeout: Seconds | None = None,
-        within: Seconds | None = None,
+        timeout: Optional[Seconds] = None,
+        within: Optional[Seconds] = None,
     ) -> Lock:
         """Acquire the lock and run the guard inside a transaction that is already open. Return the held lock.
 
@@ -395,8 +392,8 @@ class Lock(TransactionalLock):
         db: Any,
         *,
         refresh: Iterable[object] = (),
-        timeout: Seconds | None = None,
-        within: Seconds | None = None,
+        timeout: Optional[Seconds] = None,
+        within: Optional[Seconds] = None,
     ) -> Coroutine[Any, Any, Lock]:
         """Like `join()`, for asyncio, with the same `refresh`, `timeout` and `within`.
 

@@ -9,7 +9,7 @@ from collections.abc import Callable, Coroutine, Generator, Iterable, Sequence
 from contextlib import AbstractContextManager, suppress
 from opcode import opmap
 from types import FrameType
-from typing import Any
+from typing import Any, Optional
 
 from . import _aio
 from ._caller import Caller
@@ -35,8 +35,8 @@ def lock_in(
     db: Any,
     *names: Name,
     refresh: Iterable[object] = (),
-    within: Seconds | None = None,
-    connect: Callable[[], Any] | None = None,
+    within: Optional[Seconds] = None,
+    connect: Optional[Callable[[], Any]] = None,
 ) -> AbstractContextManager[None]:
     """Lock these names in your database, until the open transaction ends.
 
@@ -95,8 +95,8 @@ def lock_in_async(
     db: Any,
     *names: Name,
     refresh: Iterable[object] = (),
-    within: Seconds | None = None,
-    connect: Callable[[], Any] | None = None,
+    within: Optional[Seconds] = None,
+    connect: Optional[Callable[[], Any]] = None,
 ) -> _Pending:
     """Like `lock_in()`, for asyncio, with the same `names`, `refresh` and `within`. Use await or async with.
 

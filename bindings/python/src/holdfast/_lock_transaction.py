@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from collections.abc import AsyncIterator, Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, asynccontextmanager, contextmanager, nullcontext
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from . import _claims, _join
 from ._caller import Caller, runner
@@ -15,10 +15,7 @@ from ._guarded import guarded
 from ._guards.transactions.scopes import Guarded
 from ._guards.transactions.steps import Flow, refuse_open
 from ._lock_base import LockBase, undo_entry
-
-if TYPE_CHECKING:
-    from typing_extensions import Self
-
+from ._typing import Self
 
 Inner = Callable[[Flow, Any, Sequence[str]], AbstractContextManager[Any]]  # takes the held lock and its stamps
 

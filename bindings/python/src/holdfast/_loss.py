@@ -10,6 +10,7 @@ import contextvars
 import os
 import threading
 from collections.abc import Callable, Coroutine, Sequence
+from typing import Optional
 
 from . import _aio, _green
 from ._claims import log
@@ -57,7 +58,7 @@ class LostEvent(threading.Event):
         for wake in list(self._wakers):
             wake()
 
-    def wait(self, timeout: float | None = None) -> bool:
+    def wait(self, timeout: Optional[float] = None) -> bool:
         """Wait until the lock is lost, and return True. If `timeout` seconds pass first, return False."""
         if not _green.library():
             return self.is_set() or self._sighted(super().wait(timeout)) or self.is_set()

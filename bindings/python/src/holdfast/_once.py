@@ -8,7 +8,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Itera
 from contextlib import AbstractContextManager, asynccontextmanager, contextmanager
 from functools import partial
 from types import FrameType
-from typing import TYPE_CHECKING, Any, overload
+from typing import Any, Optional, overload
 
 from ._caller import Block, Blocks, Caller
 from ._claims import raise_unless_committed
@@ -25,11 +25,9 @@ from ._lock import Lock, check_lock
 from ._metrics.meter import Meter
 from ._options import Seconds
 from ._transaction import Refresh, Transaction
+from ._typing import ParamSpec
 
-if TYPE_CHECKING:
-    from typing_extensions import ParamSpec
-
-    P = ParamSpec("P")
+P = ParamSpec("P")
 
 
 def _undo_entry(once: Once, journal: list[Block[Job]]) -> None:
@@ -70,12 +68,12 @@ class Once:
     def transaction(
         self,
         db: Any,
-        lock: Lock | None = None,
+        lock: Optional[Lock] = None,
         *,
         refresh: Refresh = (),
-        timeout: Seconds | None = None,
-        within: Seconds | None = None,
-        retries: int | None = None,
+        timeout: Optional[Seconds] = None,
+        within: Optional[Seconds] = None,
+        retries: Optional[int] = None,
     ) -> Transaction[Job]:
         """Return a `Transaction` that commits the work together with its mark, and then marks the store too.
 
@@ -120,20 +118,20 @@ class Once:
 
     @guarded(_finish_exit)
     def __exit__(
-        self, journal: list[Block[Job]], kind: object, error: BaseException | None, traceback: object, /
+        self, journal: list[Block[Job]], kind: object, error: Optional[BaseException], traceback: object, /
     ) -> None:
         self._close_block(sys._getframe(), journal)._exit(error)
 
-    async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+    async def __aexit__(self, kind: object, error: Optional[BaseException], traceback: object) -> None:
         await self._close_block(sys._getframe(), [])._exit_async(error)
 
     @overload
     def __call__(
-        self, function: Callable[P, Coroutine[Any, Any, bytes | None]]
+        self, function: Callable[P, Coroutine[Any, Any, Optional[bytes]]]
     ) -> Callable[P, Coroutine[Any, Any, bytes]]: ...
 
     @overload
-    def __call__(self, function: Callable[P, bytes | None]) -> Callable[P, bytes]: ...
+    def __call__(self, function: Callable[P, Optional[bytes]]) -> Callable[P, bytes]: ...
 
     @overload
     def __call__(self, function: Function) -> Function: ...

@@ -7,7 +7,7 @@ from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, asynccontextmanager, closing
 from datetime import tzinfo
 from functools import partial
-from typing import TYPE_CHECKING, Any, Literal, TypedDict, overload
+from typing import Any, Literal, Optional, TypedDict, Union, overload
 
 from . import _result
 from ._decorator import PerCall, deferred, is_function, refuse_template
@@ -37,9 +37,7 @@ from ._options import (
 )
 from ._request import Request, Requester, encode_request
 from ._transaction import Refresh, Transaction
-
-if TYPE_CHECKING:
-    from typing_extensions import Unpack
+from ._typing import Unpack
 
 _KEY_MAX = 2048
 
@@ -54,7 +52,7 @@ class DatabaseJob(_result.Outcome):
         period: With `every`, the label of this run's period, such as "2026-03-29" for a day. Without it, None.
     """
 
-    def __init__(self, name: bytes, period: Period | None) -> None:
+    def __init__(self, name: bytes, period: Optional[Period]) -> None:
         super().__init__()
         self._name = decode_name(name)
         self.period = period[0] if period else None
@@ -153,48 +151,48 @@ def _calendar(every: str | Seconds | None, zone: str | tzinfo | None, offset: Se
 
 
 class _Options(TypedDict, total=False):
-    keep: Seconds | None
-    every: str | Seconds | None
-    zone: str | tzinfo | None
+    keep: Optional[Seconds]
+    every: Union[str, Seconds, None]
+    zone: Union[str, tzinfo, None]
     offset: Seconds
-    period: str | None
+    period: Optional[str]
     refresh: Refresh
-    timeout: Seconds | None
-    within: Seconds | None
+    timeout: Optional[Seconds]
+    within: Optional[Seconds]
     commit: Literal[True]
-    retries: int | None
+    retries: Optional[int]
 
 
 @overload
 def once_in(
-    db: Any, key: Name, *, request: Request | None = None, lock: Lock | None = None, **options: Unpack[_Options]
+    db: Any, key: Name, *, request: Optional[Request] = None, lock: Optional[Lock] = None, **options: Unpack[_Options]
 ) -> Transaction[DatabaseJob]: ...
 @overload
 def once_in(
     db: Any,
-    key: Name | Callable[..., Name],
+    key: Union[Name, Callable[..., Name]],
     *,
-    request: Request | Requester | None = None,
-    lock: Lock | Callable[..., Lock] | None = None,
+    request: Union[Request, Requester, None] = None,
+    lock: Union[Lock, Callable[..., Lock], None] = None,
     **options: Unpack[_Options],
 ) -> PerCall: ...
 def once_in(
     db: Any,
-    key: Name | Callable[..., Name],
+    key: Union[Name, Callable[..., Name]],
     *,
-    request: Request | Requester | None = None,
-    keep: Seconds | None = None,
-    every: str | Seconds | None = None,
-    zone: str | tzinfo | None = None,
+    request: Union[Request, Requester, None] = None,
+    keep: Optional[Seconds] = None,
+    every: Union[str, Seconds, None] = None,
+    zone: Union[str, tzinfo, None] = None,
     offset: Seconds = 0,
-    period: str | None = None,
+    period: Optional[str] = None,
     refresh: Refresh = (),
-    timeout: Seconds | None = None,
-    within: Seconds | None = None,
-    commit: Literal[True] | None = None,
-    lock: Lock | Callable[..., Lock] | None = None,
-    retries: int | None = None,
-) -> Transaction[DatabaseJob] | PerCall:
+    timeout: Optional[Seconds] = None,
+    within: Optional[Seconds] = None,
+    commit: Optional[Literal[True]] = None,
+    lock: Union[Lock, Callable[..., Lock], None] = None,
+    retries: Optional[int] = None,
+) -> Union[Transaction[DatabaseJob], PerCall]:
     """Return a `Transaction`: a context manager and decorator for work in a database that commits only once.
 
         with holdfast.once_in(session, "order:1001", within=10) as job:

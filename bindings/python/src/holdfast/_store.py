@@ -3,7 +3,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import Optional
 
 from . import _deadlock
 from ._connection import Connection
@@ -12,9 +12,7 @@ from ._factory import Factory
 from ._follow import LockStates
 from ._metrics.families import Metrics, metrics_of
 from ._options import Name, Seconds, duration_ms, encode_name
-
-if TYPE_CHECKING:
-    from typing_extensions import Self
+from ._typing import Self
 
 
 class Store(Factory):
@@ -44,11 +42,11 @@ class Store(Factory):
 
     def __init__(
         self,
-        url: str | None = None,
+        url: Optional[str] = None,
         *,
-        note: str | None = None,
-        watchdog: Seconds | None = None,
-        server_timeout: Seconds | None = None,
+        note: Optional[str] = None,
+        watchdog: Optional[Seconds] = None,
+        server_timeout: Optional[Seconds] = None,
         lazy: bool = False,
         require_shared: bool = False,
     ) -> None:
@@ -66,7 +64,7 @@ class Store(Factory):
         self._connection.client()
         return self._connection.shown_url
 
-    def holder(self, name: Name) -> Holder | None:
+    def holder(self, name: Name) -> Optional[Holder]:
         """Ask the store who holds `name`, and return None if it is free. Of several holders, return the first."""
         holder = self._connection.client().holder(encode_name(name))
         return parse_holder(holder) if holder else None

@@ -7,7 +7,7 @@ import sys
 from collections.abc import Awaitable, Callable, Iterable
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from types import FrameType
-from typing import Any, Generic, NamedTuple, Protocol, TypeVar, Union, cast
+from typing import Any, Generic, NamedTuple, Optional, Protocol, TypeVar, Union, cast
 
 from . import _aio, _green
 from ._caller import Block, Blocks, Caller
@@ -92,7 +92,7 @@ class Transaction(Generic[T]):
       more round trips.
     """
 
-    def __init__(self, form: Form[T], db: Any, refresh: Any, limit_ms: int, retries: int | None) -> None:
+    def __init__(self, form: Form[T], db: Any, refresh: Any, limit_ms: int, retries: Optional[int]) -> None:
         check_retries(retries)
         self._form = form
         self._db = db
@@ -119,7 +119,7 @@ class Transaction(Generic[T]):
 
     @guarded(_finish_exit)
     def __exit__(
-        self, journal: list[Block[_Use]], kind: object, error: BaseException | None, traceback: object, /
+        self, journal: list[Block[_Use]], kind: object, error: Optional[BaseException], traceback: object, /
     ) -> None:
         manager, flow = self._close_block(sys._getframe(), journal)
         try:

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from datetime import tzinfo
-from typing import TypedDict, Union
+from typing import Optional, TypedDict, Union
 
 from . import _call
 from ._connection import Connection
@@ -15,12 +15,12 @@ Names = Union[Name, Iterable[Name]]
 
 
 class WaitOptions(TypedDict, total=False):
-    timeout: Seconds | None
-    count: int | None
-    every: str | Seconds | None
-    zone: str | tzinfo | None
+    timeout: Optional[Seconds]
+    count: Optional[int]
+    every: Union[str, Seconds, None]
+    zone: Union[str, tzinfo, None]
     offset: Seconds
-    period: str | None
+    period: Optional[str]
 
 
 def wait(connection: Connection, names: Iterable[Names], options: WaitOptions) -> None:

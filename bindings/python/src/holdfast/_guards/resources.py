@@ -54,7 +54,7 @@ class Stamped:
         with open(path, "rb") as file:
             return file.read()
 
-    def replace(self, path: Path, data: bytes | str) -> None:
+    def replace(self, path: Path, data: Union[bytes, str]) -> None:
         """Guard the file at `path`, and replace or create it with `data`, atomically and durably.
 
         Text is written as UTF-8. If the new content depends on the old one, get the old one with `read()`.
@@ -67,7 +67,7 @@ class Stamped:
         with self._counting_refusal():
             _native.guard_file(os.fsencode(path), self.stamp, content)
 
-    def redis(self, client: Any, command: str, key: str | bytes, *arguments: str | bytes | float) -> Any:
+    def redis(self, client: Any, command: str, key: Union[str, bytes], *arguments: Union[str, bytes, float]) -> Any:
         """Run one command of Redis under the guard, and return the server's reply. Send your reads this way too.
 
             lock.redis(client, "SET", "count", 5)

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
-from typing import Any
+from typing import Any, Optional
 
 from django.db import router
 from django.db.migrations.operations.base import Operation
@@ -32,18 +32,18 @@ class Protect(Operation):
     def __init__(
         self,
         model_name: str,
-        lock: str | None = None,
+        lock: Optional[str] = None,
         *,
-        operations: Sequence[str] | None = None,
-        columns: Sequence[str] | None = None,
+        operations: Optional[Sequence[str]] = None,
+        columns: Optional[Sequence[str]] = None,
         mode: str = "refuse",
     ) -> None:
         self._app_label, _, name = model_name.rpartition(".")
         self.model_name = name.lower()
-        self.rule = rules.Rule(lock, operations, columns, mode)
+        self._rule = rules.Rule(lock, operations, columns, mode)
 
     def describe(self) -> str:
-        return f"{'Stop protecting' if self.rule.mode == 'off' else 'Protect'} {self.model_name}"
+        return f"{'Stop protecting' if self._rule.mode == 'off' else 'Protect'} {self.model_name}"
 
     def state_forwards(self, app_label: str, state: Any) -> None:
         app_label = self._app_label or app_label
@@ -52,10 +52,10 @@ class Protect(Operation):
                 f"Protect needs a model of the app {app_label}, which has none named {self.model_name}; name another "
                 "app's model as in 'auth.User', and add the migration that creates it to the dependencies"
             )
-        state.models[app_label, self.model_name].options[_RULE] = self.rule
+        state.models[app_label, self.model_name].options[_RULE] = self._rule
 
     def database_forwards(self, app_label: str, schema_editor: Any, from_state: Any, to_state: Any) -> None:
-        self._apply(self.rule, to_state.apps.get_model(self._app_label or app_label, self.model_name), schema_editor)
+        self._apply(self._rule, to_state.apps.get_model(self._app_label or app_label, self.model_name), schema_editor)
 
     def database_backwards(self, app_label: str, schema_editor: Any, from_state: Any, to_state: Any) -> None:
         """If this rule has repaired one that had lost a column, it stays, because the earlier one cannot be applied."""
