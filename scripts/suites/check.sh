@@ -261,6 +261,13 @@ check_headers() {
     scripts/lint/check-headers
 }
 
+# That the lists in api/ match the code. ARGS=--write rewrites them. Further arguments choose lists, such as go.
+check_api_lists() {
+    need tools
+    [[ ${*#--write} =~ [a-z] && ! $* =~ command|sql ]] || need tests
+    BUILD=$build scripts/api/check "$@"
+}
+
 # The exported symbols, and cycles among the object files.
 check_symbols() {
     need tests
