@@ -29,8 +29,8 @@ Terms:
     stamp: The word that a holder shows to a guard. It contains the fence.
     mark: The record that a job is done, with its result.
 
-All times are numbers of seconds or timedeltas. Holdfast keeps the real time under freezegun. It writes its messages to
-the logger "holdfast".
+All times have the type `Seconds`, which is a number of seconds or a timedelta. Holdfast keeps the real time under
+freezegun. It writes its messages to the logger "holdfast".
 
 The default store
 -----------------
@@ -214,7 +214,6 @@ __all__ = [
     "OutdatedObject",
     "PerCall",
     "ResultLost",
-    "Seconds",
     "SerializationFailure",
     "Stale",
     "Store",
