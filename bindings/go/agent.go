@@ -3,6 +3,7 @@
 package holdfast
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"io"
@@ -39,7 +40,7 @@ type agent struct {
 	mu       sync.Mutex
 	err      error // why the connection has ended
 	lastID   int64
-	output   []byte
+	output   bytes.Buffer
 	calls    map[int64]func(reply) // they run under mu
 	grants   map[int64]*Grant      // those that are neither lost nor released
 	held     int                   // the grants that are not released, including the lost ones
@@ -132,8 +133,7 @@ func (a *agent) send(req request, done func(reply)) int64 {
 	}
 	a.lastID++
 	req.ID = a.lastID
-	line, _ := json.Marshal(&req) // it has no value that could fail
-	a.transmit(append(line, '\n'))
+	a.transmit(req)
 	a.calls[req.ID] = done
 	a.tickWithin(a.watchdog / 10)
 	return req.ID
@@ -141,12 +141,12 @@ func (a *agent) send(req request, done func(reply)) int64 {
 
 // transmit runs under mu. It leaves the line to the writer, because the pipe to a stopped agent fills. But if the agent
 // has answered every request, the pipe is empty, and the writer need not be woken.
-func (a *agent) transmit(line []byte) {
-	if len(a.calls) == 0 && len(line) <= pipeRoom {
-		_, _ = a.stdin.Write(line) // the reader reports an agent that has ended
+func (a *agent) transmit(req request) {
+	_ = json.NewEncoder(&a.output).Encode(&req) // it has no value that could fail
+	if len(a.calls) == 0 && a.output.Len() <= pipeRoom {
+		_, _ = a.output.WriteTo(a.stdin) // the reader reports an agent that has ended
 		return
 	}
-	a.output = append(a.output, line...)
 	select {
 	case a.unsent <- struct{}{}:
 	default:
@@ -164,12 +164,12 @@ func (a *agent) ask(req request) <-chan reply {
 
 func (a *agent) write() {
 	defer a.stdin.Close()
+	var lines bytes.Buffer
 	for range a.unsent {
 		a.mu.Lock()
-		lines := a.output
-		a.output = nil
+		lines, a.output = a.output, lines
 		a.mu.Unlock()
-		if _, err := a.stdin.Write(lines); err != nil {
+		if _, err := lines.WriteTo(a.stdin); err != nil {
 			return // the reader reports an agent that has ended
 		}
 	}

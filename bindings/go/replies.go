@@ -20,6 +20,7 @@ type replyPipe struct {
 	mu      sync.Mutex // comes before agent.mu
 	buffer  [64 << 10]byte
 	partial []byte // of a line
+	parser  replyParser
 }
 
 // take runs under mu, after a read of so many bytes into the buffer. It reports whether they were replies.
@@ -33,7 +34,7 @@ func (p *replyPipe) take(count int) bool {
 		if p.partial != nil {
 			line, p.partial = append(p.partial, line...), nil
 		}
-		r, err := parseReply(bytes.TrimSuffix(line, []byte("\r")))
+		r, err := p.parser.parse(bytes.TrimSuffix(line, []byte("\r")))
 		if err != nil {
 			return false
 		}
