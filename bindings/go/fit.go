@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"reflect"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -37,7 +38,7 @@ func checkFit(text []byte, t reflect.Type) error {
 	case reflect.Map:
 		return checkMap(text, t)
 	case reflect.Struct:
-		return checkStruct(text, t)
+		return json.Unmarshal(text, standInFor(t, nil).Interface())
 	}
 	return nil
 }
@@ -132,21 +133,66 @@ func checkMap(text []byte, t reflect.Type) error {
 	return err
 }
 
-// checkStruct lets a member be null, which leaves its field at the zero value.
-func checkStruct(text []byte, t reflect.Type) error {
-	fields := jsonFields(t)
-	isFilled := map[string]bool{}
-	return forEachMember(text, func(name string, value []byte) error {
-		field, ok := findField(fields, name)
-		if !ok || isFilled[field.name] {
-			return fmt.Errorf("the member %.40q has no field of its own in %v", name, t)
+// standInFor returns a pointer to a struct that has the names and tags of t, but a fieldCheck in each field. So it is
+// encoding/json that decides which member goes to which field. The struct t is embedded in the outer ones.
+func standInFor(t reflect.Type, outer []reflect.Type) reflect.Value {
+	if slices.Contains(outer, t) {
+		return reflect.ValueOf(&struct{}{})
+	}
+	var fields []reflect.StructField
+	var checks []reflect.Value
+	for i := 0; i < t.NumField(); i++ {
+		field := t.Field(i)
+		inner := embeddedStruct(field)
+		if inner == nil && !field.IsExported() {
+			continue
 		}
-		isFilled[field.name] = true
-		if string(value) == "null" {
-			return nil
+		check := reflect.ValueOf(fieldCheck{field: field})
+		standIn := reflect.StructField{Name: field.Name, Tag: field.Tag}
+		if inner != nil {
+			standIn.Name = fmt.Sprint("Embedded_", i)
 		}
-		return checkFit(value, field.Type)
-	})
+		if name, _, _ := strings.Cut(field.Tag.Get("json"), ","); inner != nil && name == "" {
+			check, standIn.Anonymous = standInFor(inner, append(outer, t)).Elem(), true
+		}
+		standIn.Type = check.Type()
+		fields, checks = append(fields, standIn), append(checks, check)
+	}
+	result := reflect.New(reflect.StructOf(fields))
+	for i, check := range checks {
+		result.Elem().Field(i).Set(check)
+	}
+	return result
+}
+
+// embeddedStruct returns nil unless the field embeds a struct, or a pointer to one.
+func embeddedStruct(field reflect.StructField) reflect.Type {
+	t := field.Type
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	if !field.Anonymous || t.Kind() != reflect.Struct {
+		return nil
+	}
+	return t
+}
+
+// A fieldCheck checks the members that would fill one field.
+type fieldCheck struct {
+	field    reflect.StructField
+	isFilled bool
+}
+
+// UnmarshalJSON lets a member be null, which leaves its field at the zero value.
+func (c *fieldCheck) UnmarshalJSON(member []byte) error {
+	if c.isFilled {
+		return fmt.Errorf("two members would fill the field %s", c.field.Name)
+	}
+	c.isFilled = true
+	if string(member) == "null" {
+		return nil
+	}
+	return checkFit(member, c.field.Type)
 }
 
 // forEachMember visits the members of a JSON object, including those that repeat a name.

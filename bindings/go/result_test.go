@@ -206,6 +206,16 @@ type outer struct {
 	Rate float64
 }
 
+type unexported struct{ Share float32 }
+
+// A chain embeds itself, an unexported struct, and a struct under a name.
+type chain struct {
+	*chain
+	unexported
+	Inner `json:"inner"`
+	Größe float32 `json:"-,"`
+}
+
 func TestStoredJSONThatWouldChangeIsRefused(t *testing.T) {
 	for name, err := range map[string]error{
 		"a longer array":          readJSON[[2]int](`[1,2,3]`),
@@ -221,6 +231,10 @@ func TestStoredJSONThatWouldChangeIsRefused(t *testing.T) {
 		"a key with a zero":       readJSON[map[int]string](`{"01":"b"}`),
 		"a float32":               readJSON[float32](`16777217.0`),
 		"a float32 in a field":    readJSON[Inner](`{"rate":0.123456789}`),
+		"an embedded field":       readJSON[chain](`{"share":16777217.0}`),
+		"a named embedded struct": readJSON[chain](`{"inner":{"rate":16777217.0}}`),
+		"a field named by a dash": readJSON[chain](`{"-":16777217.0}`),
+		"a member after its null": readJSON[Inner](`{"rate":null,"Rate":1}`),
 		"a float64":               readJSON[float64](`9007199254740993.0`),
 		"a tiny number in any":    readJSON[any](`[1e-400]`),
 	} {
@@ -240,6 +254,7 @@ func TestStoredJSONThatFitsIsRead(t *testing.T) {
 		"the options of fields":   readJSON[options](`{"n": 0, "rate": "0.10"}`),
 		"fields in two cases":     readJSON[struct{ Id, ID int }](`{"ID": 1, "Id": 2}`),
 		"a hidden field":          readJSON[outer](`{"rate": 16777217.0, "SIZES": [1]}`),
+		"embedded structs":        readJSON[chain](`{"share": 1.0, "inner": {"rate": 1.0}, "-": 1.0}`),
 		"null for a pointer":      readJSON[[2]*int](` [ 1, null ] `),
 		"floats":                  readJSON[[]float32](`[0.1, 19.90, -0.0, 1E+2, 16777216.0, 0.10000000149011612]`),
 		"any":                     readJSON[any](`{"a": [0.10000000000000001, 5.684341886080802e-14, true, "", null]}`),
