@@ -20,7 +20,7 @@ struct claim {
     bool           is_once, has_fixed_lease;
     bool           is_kept;        /* it needs no pings until its lease ends */
     int64_t        id, release_id; /* of the requests; 0: no release was asked for */
-    int64_t        wait_ms, release_wait_ms;
+    int64_t        release_wait_ms;
     int64_t        asked_us, promised_us;
     struct bytes   result;
     hf_error      *unchecked; /* an outcome that a second call is looking into */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * A claim has one call of the library at a time. It uses the non-blocking forms, in which a waiter costs no thread.
- * But the calls on an hf_all run on the pool's threads, and so does a result that needs a companion's mark.
+ * But a result that needs a companion's mark is stored and checked on the pool's threads.
  */
 #include "serve/claims.h"
 
@@ -131,13 +131,6 @@ static void end_blocking(struct call *call, int status, const hf_error *err)
     on_done(NULL, status, NULL, err, call);
 }
 
-static int acquire(struct call *call, hf_error *err)
-{
-    struct claim *claim = (struct claim *)call;
-
-    return hf_acquire(claim->handle.lock, claim->wait_ms, NULL, err);
-}
-
 static int release(struct call *call, hf_error *err)
 {
     struct claim *claim = (struct claim *)call;
@@ -145,14 +138,6 @@ static int release(struct call *call, hf_error *err)
     if (claim->result.data != NULL)
         return handle_complete(&claim->handle, call->agent->client, call->agent->listed_pid, &claim->result, err);
     return hf_release(claim->handle.lock, err);
-}
-
-static bool start_blocking(struct claim *claim, int (*run)(struct call *call, hf_error *err))
-{
-    bool must_block = claim->handle.count > 1 || claim->result.length == HF_RESULT_MAX;
-
-    claim->call.run = run;
-    return must_block && call_start(&claim->call);
 }
 
 /* ---- the requests ---- */
@@ -164,7 +149,8 @@ static void start_release(struct claim *claim)
     hf_error err;
 
     claim->state = RELEASING;
-    if (start_blocking(claim, release))
+    claim->call.run = release;
+    if (claim->result.length == HF_RESULT_MAX && call_start(&claim->call))
         return;
     int status = claim->result.data != NULL
                      ? hf_complete_start(lock, claim->result.data, claim->result.length, on_done, claim)
@@ -199,7 +185,6 @@ static void start_acquire(struct claim *claim, struct agent *agent, struct serve
                             .is_once = request->op == OP_ONCE,
                             .has_fixed_lease = request->lock.lease_ms > 0,
                             .id = request->id,
-                            .wait_ms = request->wait_ms,
                             .asked_us = agent->heard_us};
     HASH_ADD(hh, agent->claims, id, sizeof(claim->id), claim);
     agent_check_at(agent, silent_from_us(agent));
@@ -208,8 +193,7 @@ static void start_acquire(struct claim *claim, struct agent *agent, struct serve
     request->lock.lost_arg = agent;
     if (handle_open(&claim->handle, agent->client, request, &err) != HF_OK)
         on_refused(claim, err.status, &err);
-    else if (!start_blocking(claim, acquire) &&
-             hf_acquire_start(claim->handle.lock, claim->wait_ms, on_done, claim) != HF_OK)
+    else if (hf_acquire_start(claim->handle.lock, request->wait_ms, on_done, claim) != HF_OK)
         on_refused(claim, agent_exhausted.status, &agent_exhausted);
 }
 

@@ -184,7 +184,6 @@ int hf_semaphore(hf_lock **lock, hf_client *client, const char *name, int64_t li
     return hf__lock_new(lock, client, name, HF_KIND_SEMAPHORE, HF_MODE_COUNTED, limit, options, err);
 }
 
-/* A handle-owned lock that is listed twice would wait for itself. */
 static int check_members(hf_lock *const members[], size_t count, hf_error *err)
 {
     for (size_t i = 0; i < count; i++) {
@@ -197,9 +196,6 @@ static int check_members(hf_lock *const members[], size_t count, hf_error *err)
             return hf__fail(
                 err, HF_EUNSUPPORTED,
                 "a member of hf_all cannot be an hf_once, because each round would use up a try; acquire it first");
-        for (size_t j = 0; j < i; j++)
-            if (members[i] == members[j] && members[i]->by_handle)
-                return hf__fail(err, HF_EINVALID, "a handle-owned lock is listed twice among the members of hf_all");
     }
     return HF_OK;
 }
@@ -243,17 +239,7 @@ int hf_all(hf_lock **lock, hf_lock *const members[], size_t count, const hf_opti
     if ((status = check_members(members, count, err)) != HF_OK ||
         (status = check_all_options(members, count, options, err)) != HF_OK)
         return status;
-    *lock = calloc(1, sizeof **lock + 1);
-    if (*lock != NULL)
-        (*lock)->all = hf__all_new(members, count);
-    if (*lock == NULL || (*lock)->all == NULL) {
-        free(*lock);
-        *lock = NULL;
-        return hf__fail(err, HF_EEXHAUSTED, "out of memory for a handle");
-    }
-    (*lock)->client = members[0]->client;
-    (*lock)->has_lost = HF__WAKEUP_CLOSED;
-    return HF_OK;
+    return hf__all_new(lock, members, count, err);
 }
 
 int hf__lock_check(const hf_lock *lock, hf_error *err)

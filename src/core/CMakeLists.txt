@@ -7,4 +7,4 @@ target_sources(holdfast_objects PRIVATE
   grants/unconfirmed.c
   machines/acquire.c machines/attempt_reply.c machines/claim_steps.c machines/patience.c machines/release.c
   machines/rounds.c machines/wait_status.c
-  drivers/acquire_blocking.c drivers/all.c drivers/detach.c drivers/renewer.c drivers/series.c drivers/worker.c)
+  drivers/acquire_blocking.c drivers/all.c drivers/detach.c drivers/fan_out.c drivers/renewer.c drivers/series.c drivers/worker.c)

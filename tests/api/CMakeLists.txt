@@ -1,7 +1,7 @@
 # The public interface on every store. One program has all groups of cases, and each test runs some of them on one
 # store.
 set(groups input names basic owners leases loss callbacks waiting queues local_queue soak rw permits all all_started
-           event_loop process children operator once periods latches tokens servers)
+           all_large event_loop process children operator once periods latches tokens servers)
 list(TRANSFORM groups APPEND .c OUTPUT_VARIABLE sources)
 hf_test_program(test_api SOURCES main.c support.c ${sources})
 set(api $<TARGET_FILE:test_api>)
@@ -32,7 +32,7 @@ endforeach()
 
 # These groups test the core and hardly depend on the store, or have many rounds. On a server other than a single Redis
 # they are long tests. A server is slow to start, so each one serves several groups.
-set(core_groups input owners callbacks local_queue all all_started process)
+set(core_groups input owners callbacks local_queue all all_started all_large process)
 set(many_rounds soak children)
 
 # api_tests_on_database(<store> <guards> FIRST <groups> SECOND <groups>): the second groups count as a repetition, and

@@ -13,10 +13,11 @@
 #include "suite.h"
 
 static const api_group *const groups[] = {
-    &group_input,     &group_names,   &group_basic,       &group_owners,      &group_leases,  &group_loss,
-    &group_callbacks, &group_waiting, &group_queues,      &group_local_queue, &group_soak,    &group_rw,
-    &group_permits,   &group_all,     &group_all_started, &group_event_loop,  &group_process, &group_children,
-    &group_operator,  &group_once,    &group_periods,     &group_latches,     &group_tokens,  &group_servers,
+    &group_input,     &group_names,      &group_basic,   &group_owners,   &group_leases,
+    &group_loss,      &group_callbacks,  &group_waiting, &group_queues,   &group_local_queue,
+    &group_soak,      &group_rw,         &group_permits, &group_all,      &group_all_started,
+    &group_all_large, &group_event_loop, &group_process, &group_children, &group_operator,
+    &group_once,      &group_periods,    &group_latches, &group_tokens,   &group_servers,
 };
 
 #define GROUPS (sizeof(groups) / sizeof(groups[0]))

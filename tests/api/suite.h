@@ -31,6 +31,7 @@ extern const api_group group_rw;          /* readers and writers */
 extern const api_group group_permits;     /* semaphores */
 extern const api_group group_all;         /* hf_all */
 extern const api_group group_all_started; /* hf_all in an event loop */
+extern const api_group group_all_large;   /* hf_all of many members */
 extern const api_group group_event_loop;  /* the non-blocking calls */
 extern const api_group group_process;     /* fork, signals, descriptors */
 extern const api_group group_children;    /* forked children with clients of their own */

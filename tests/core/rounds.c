@@ -15,7 +15,7 @@
 #define QUEUES(...) ((const int64_t[]){__VA_ARGS__, END})
 
 typedef struct call {
-    hf_lock   *members[MEMBERS_MAX];
+    hf_lock   *members[MEMBERS_MAX], *held[MEMBERS_MAX];
     int64_t    queue_ms[MEMBERS_MAX];
     hf__rounds rounds;
     int64_t    longest_hold_ms, total_hold_ms; /* of members, while the call waited */
@@ -23,7 +23,7 @@ typedef struct call {
 
 static void begin(call *c, const int64_t queue_ms[], const hf_options *options)
 {
-    *c = (call){.rounds = {.members = c->members, .bounds.until_us = HF_NEVER_US}};
+    *c = (call){.rounds = {.members = c->members, .held = c->held, .bounds.until_us = HF_NEVER_US}};
     c->rounds.until_us = hf__after_ms(hf__now_us(), CALL_MS);
     for (size_t i = 0; queue_ms[i] != END; i++) {
         c->members[i] = must_mutex(hooked.client, (char[]){(char)('a' + i), '\0'}, options);
@@ -33,10 +33,10 @@ static void begin(call *c, const int64_t queue_ms[], const hf_options *options)
     hf__rounds_begin(&c->rounds);
 }
 
-static int stand_in_queue(call *c, hf_error *err)
+static int stand_in_queue(call *c, hf_lock *member, hf_error *err)
 {
     const hf__rounds *r = &c->rounds;
-    int64_t           queue_ms = c->queue_ms[hf_name(r->member)[0] - 'a'], waited_ms = MIN(queue_ms, r->wait_ms);
+    int64_t           queue_ms = c->queue_ms[hf_name(member)[0] - 'a'], waited_ms = MIN(queue_ms, r->wait_ms);
 
     hooked_pass(waited_ms);
     if (r->taken > 0) {
@@ -44,21 +44,21 @@ static int stand_in_queue(call *c, hf_error *err)
         c->longest_hold_ms = MAX(c->longest_hold_ms, hf__ms_until(hf__now_us(), r->granted_us));
     }
     hooked_pass(waited_ms == 0); /* even a try takes time */
-    return waited_ms < queue_ms ? HF_BUSY : hf__acquire_blocking(r->member, HF_NOWAIT, &r->bounds, NULL, err);
+    return waited_ms < queue_ms ? HF_BUSY : hf__acquire_blocking(member, HF_NOWAIT, &r->bounds, NULL, err);
 }
 
 static void step(call *c)
 {
-    hf_error err = {0};
-    int      status = HF_OK;
+    hf__rounds *r = &c->rounds;
+    hf_error    err = {0};
 
-    if (c->rounds.step == HF__ROUNDS_ACQUIRE)
-        status = stand_in_queue(c, &err);
-    else if (c->rounds.step == HF__ROUNDS_RELEASE)
-        must_release(c->rounds.member);
-    else
-        hooked_pass(hf__ms_until(c->rounds.wake_us, hf__now_us()) + 1);
-    hf__rounds_advance(&c->rounds, status, &err);
+    if (r->step == HF__ROUNDS_PAUSE)
+        hooked_pass(hf__ms_until(r->wake_us, hf__now_us()) + 1);
+    for (size_t i = 0; r->step == HF__ROUNDS_ACQUIRE && i < r->batch_size; i++)
+        hf__rounds_note(r, r->batch[i], stand_in_queue(c, r->batch[i], &err), &err);
+    for (size_t i = 0; r->step == HF__ROUNDS_RELEASE && i < r->batch_size; i++)
+        must_release(r->batch[i]);
+    hf__rounds_advance(r);
 }
 
 static int finish(call *c)

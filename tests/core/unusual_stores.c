@@ -320,6 +320,29 @@ static void closing_with_a_renewal_in_flight_leaks_nothing(void **state)
     hf_free(lock);
 }
 
+/* The store takes one request at a time, and needs two server timeouts for the first batch. */
+static void hf_all_sends_smaller_batches_to_a_slow_store(void **state)
+{
+    (void)state;
+    enum { N = 40 };
+    hf_client *client = open_mock("mock:", HF_CLIENT_OPTIONS(.server_timeout_ms = 1000));
+    hf_lock   *members[N], *all;
+    char       name[32];
+
+    for (int i = 0; i < N; i++) {
+        snprintf(name, sizeof(name), "slow/%d", i);
+        members[i] = must_mutex(client, name, NULL);
+    }
+    assert_status(HF_OK, hf_all(&all, members, N, NULL, NULL));
+    mock.attempt_ms = 50;
+    mock.slow_attempts = -1;
+    must_acquire(all, 60000);
+    hf_free(all);
+    for (int i = 0; i < N; i++)
+        hf_free(members[i]);
+    must_close(client);
+}
+
 /* Attempts and releases are slow. For all members together they would take many server timeouts. */
 static void hf_all_gives_up_within_one_timeout(void **state)
 {
@@ -444,6 +467,7 @@ int main(void)
         cmocka_unit_test_setup(a_renewal_does_not_use_a_freed_handle, begin),
         cmocka_unit_test_setup(closing_with_a_renewal_in_flight_leaks_nothing, begin),
         cmocka_unit_test_setup(hf_all_gives_up_within_one_timeout, begin),
+        cmocka_unit_test_setup(hf_all_sends_smaller_batches_to_a_slow_store, begin),
         cmocka_unit_test_setup(pending_releases_do_not_starve_renewals, begin),
         cmocka_unit_test_setup(a_scheme_is_added_once, begin),
     };

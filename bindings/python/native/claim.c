@@ -116,7 +116,7 @@ static PyObject *claim_attach(PyTypeObject *type, PyObject *args)
 }
 
 /* Returns false with an exception set. */
-static bool add_members(Claim *self, PyObject *claims, lock_set *set)
+static bool add_members(Claim *self, PyObject *claims, lock_set *set, bool is_for_release)
 {
     if (set == NULL || (self->members = calloc(set->count + 1, sizeof(Claim *))) == NULL) {
         PyErr_NoMemory();
@@ -125,7 +125,7 @@ static bool add_members(Claim *self, PyObject *claims, lock_set *set)
     for (size_t i = 0; i < set->count; i++) {
         Claim *member = (Claim *)PyTuple_GetItem(claims, (Py_ssize_t)i);
 
-        if (Py_TYPE(&member->base) != Py_TYPE(&self->base) || member->set != NULL) {
+        if (Py_TYPE(&member->base) != Py_TYPE(&self->base) || (member->set != NULL && !is_for_release)) {
             PyErr_SetString(PyExc_TypeError, "each member must be a Claim that is in no other set");
             return false;
         }
@@ -137,8 +137,9 @@ static bool add_members(Claim *self, PyObject *claims, lock_set *set)
     return true;
 }
 
-/* Returns false with an exception set. */
-static bool create_all(Claim *self, lock_set *set)
+/* Returns false with an exception set. An hf_all that is never acquired releases nothing when it is freed, so it need not
+ * own its members' handles. */
+static bool create_all(Claim *self, lock_set *set, bool is_for_release)
 {
     hf_error err;
     int      status = hf_all(&set->all, set->members, set->count, NULL, &err);
@@ -148,13 +149,17 @@ static bool create_all(Claim *self, lock_set *set)
         return false;
     }
     self->lock = set->all;
+    if (is_for_release) {
+        free(set);
+        return true;
+    }
     self->set = set;
     for (Claim **member = self->members; *member != NULL; member++)
         (*member)->set = set;
     return true;
 }
 
-static PyObject *claim_all(PyTypeObject *type, PyObject *claims)
+static PyObject *combine(PyTypeObject *type, PyObject *claims, bool is_for_release)
 {
     PyObject *first = PyTuple_GetItem(claims, 0);
 
@@ -162,11 +167,21 @@ static PyObject *claim_all(PyTypeObject *type, PyObject *claims)
         return PyErr_Format(PyExc_TypeError, "all() takes one or more claims");
     Claim    *self = (Claim *)wrap_handle(type, ((Claim *)first)->client, NULL, false);
     lock_set *set = lock_set_new((size_t)PyTuple_Size(claims));
-    if (self != NULL && add_members(self, claims, set) && create_all(self, set))
+    if (self != NULL && add_members(self, claims, set, is_for_release) && create_all(self, set, is_for_release))
         return &self->base;
     free(set);
     Py_XDECREF((PyObject *)self);
     return NULL;
+}
+
+static PyObject *claim_all(PyTypeObject *type, PyObject *claims)
+{
+    return combine(type, claims, false);
+}
+
+static PyObject *claim_for_release(PyTypeObject *type, PyObject *claims)
+{
+    return combine(type, claims, true);
 }
 
 /* Needs no GIL. */
@@ -218,7 +233,7 @@ static PyObject *claim_release(Claim *self, PyObject *args)
 
     if (!PyArg_ParseTuple(args, "z#", &result, &length))
         return NULL;
-    self->held = false;
+    set_held(self, false);
     WITHOUT_GIL(status = result != NULL ? hf_complete(self->lock, result, (size_t)length, &err)
                                         : hf_release(self->lock, &err));
     return status_result(status, &err);
@@ -318,7 +333,7 @@ static PyObject *claim_start_release(Claim *self, PyObject *args)
 
     if (!PyArg_ParseTuple(args, "z#", &result, &length))
         return NULL;
-    self->held = false;
+    set_held(self, false);
     if ((status = begin_start(self)) == HF_OK)
         status = end_start(self, result != NULL ? hf_complete_start(self->lock, result, (size_t)length, on_done, self)
                                                 : hf_release_start(self->lock, on_done, self));
@@ -455,6 +470,7 @@ static PyObject *claim_result(Claim *self, void *Py_UNUSED(closure))
 static PyMethodDef methods[] = {
     {"attach", (PyCFunction)claim_attach, METH_VARARGS | METH_CLASS},
     {"all", (PyCFunction)claim_all, METH_VARARGS | METH_CLASS},
+    {"for_release", (PyCFunction)claim_for_release, METH_VARARGS | METH_CLASS},
     {"acquire", (PyCFunction)claim_acquire, METH_VARARGS},
     {"release", (PyCFunction)claim_release, METH_VARARGS},
     {"renew", (PyCFunction)claim_renew, METH_VARARGS},

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 """Locks on a server that is far away."""
 
+import asyncio
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -33,3 +34,26 @@ def test_rivals_for_the_same_locks_in_opposite_orders_both_get_them(distant_url,
 
     with ThreadPoolExecutor(2) as pool:
         assert all(pool.map(work, [[name + "a", name + "b"], [name + "b", name + "a"]]))
+
+
+@pytest.mark.parametrize("awaited", [False, True])
+def test_a_large_set_shares_its_round_trips(redis_url, name, awaited):
+    requests = []
+
+    def delay(data):
+        requests.append(data)
+        time.sleep(DELAY)
+
+    async def hold(locks):
+        async with locks:
+            pass
+
+    with Relay(redis_url, on_request=delay) as relay, holdfast.Store(relay.url, server_timeout=30) as store:
+        locks = store.all([f"{name}:{number}" for number in range(100)])
+        if awaited:
+            asyncio.run(hold(locks))
+        else:
+            with locks:
+                pass
+        assert len(requests) < 50
+        assert store.holder(name + ":0") is None

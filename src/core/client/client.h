@@ -133,4 +133,10 @@ static inline bool hf__client_can(const hf_client *client, unsigned capability)
     return (client->caps & capability) != 0;
 }
 
+/* Whether one thread can have several requests at the store. */
+static inline bool hf__client_overlaps_requests(const hf_client *client)
+{
+    return !client->manual && !hf__client_can(client, HF_CAP_IN_CALL);
+}
+
 #endif

@@ -5,19 +5,20 @@
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <time.h>
 
 #include "base/error.h"
+#include "base/name.h"
 #include "base/time/clock.h"
 #include "core/client/client.h"
 #include "core/client/lock.h"
-#include "core/drivers/acquire_blocking.h"
+#include "core/drivers/fan_out.h"
 #include "core/drivers/worker.h"
 #include "core/grants/accessors.h"
 #include "core/grants/held_grant.h"
 #include "core/grants/unconfirmed.h"
 #include "core/machines/acquire.h"
-#include "core/machines/release.h"
 #include "core/machines/rounds.h"
 #include "core/machines/wait_status.h"
 
@@ -28,35 +29,83 @@ typedef struct hf__all {
     bool            cancel_next;       /* hf_cancel found none in progress */
     atomic_uint     cancels;           /* incremented to cancel; read under each member's client mutex */
     int64_t         server_timeout_ms; /* the longest among the members */
+    bool            has_repeats;       /* a member is listed twice */
     size_t          count;
     hf_lock        *members[];
 } hf__all;
 
-/* Callers with the same names then begin with the same one, and queue instead of colliding. The sort is stable, because
- * a writer must stay ahead of a reader of its name. */
-static void copy_sorted(hf_lock *sorted[], hf_lock *const members[], size_t count)
+/* Compares two places in the caller's array. A writer must stay ahead of a reader of its name, so they keep their order. */
+static int compare_places(const void *a, const void *b)
 {
-    for (size_t i = 0; i < count; i++) {
-        size_t at = i;
-        for (; at > 0 && strcmp(sorted[at - 1]->name, members[i]->name) > 0; at--)
-            sorted[at] = sorted[at - 1];
-        sorted[at] = members[i];
-    }
+    hf_lock *const *one = *(hf_lock *const *const *)a, *const *other = *(hf_lock *const *const *)b;
+    int             order = strcmp((*one)->name, (*other)->name);
+
+    return order != 0 ? order : (one > other) - (one < other);
 }
 
-hf__all *hf__all_new(hf_lock *const members[], size_t count)
+/* Callers with the same names then begin with the same one, and queue instead of colliding. */
+static bool copy_sorted(hf_lock *sorted[], hf_lock *const members[], size_t count)
 {
-    hf__all *all = calloc(1, sizeof *all + count * sizeof all->members[0]);
+    hf_lock *const **places = calloc(count, sizeof *places);
 
-    if (all == NULL)
-        return NULL;
-    pthread_mutex_init(&all->mutex, NULL);
-    copy_sorted(all->members, members, count);
-    all->count = count;
+    if (places == NULL)
+        return false;
     for (size_t i = 0; i < count; i++)
-        if (members[i]->client->server_timeout_ms > all->server_timeout_ms)
-            all->server_timeout_ms = members[i]->client->server_timeout_ms;
-    return all;
+        places[i] = &members[i];
+    qsort(places, count, sizeof *places, compare_places);
+    for (size_t i = 0; i < count; i++)
+        sorted[i] = *places[i];
+    free(places);
+    return true;
+}
+
+static bool is_repeated(const hf__all *all, size_t index)
+{
+    const hf_lock *member = all->members[index];
+
+    for (size_t i = index; i-- > 0 && strcmp(all->members[i]->name, member->name) == 0;)
+        if (all->members[i] == member)
+            return true;
+    return false;
+}
+
+/* A handle-owned lock that is listed twice would wait for itself. */
+static int review_members(hf__all *all, hf_error *err)
+{
+    for (size_t i = 0; i < all->count; i++) {
+        all->server_timeout_ms = MAX(all->server_timeout_ms, all->members[i]->client->server_timeout_ms);
+        if (!is_repeated(all, i))
+            continue;
+        if (all->members[i]->by_handle)
+            return hf__fail(err, HF_EINVALID, "a handle-owned lock is listed twice among the members of hf_all");
+        all->has_repeats = true;
+    }
+    return HF_OK;
+}
+
+int hf__all_new(hf_lock **lock, hf_lock *const members[], size_t count, hf_error *err)
+{
+    hf_lock *made = calloc(1, sizeof *made + 1);
+    hf__all *all = calloc(1, sizeof *all + count * sizeof all->members[0]);
+    int      status;
+
+    if (made == NULL || all == NULL || !copy_sorted(all->members, members, count)) {
+        status = hf__fail(err, HF_EEXHAUSTED, "out of memory for a handle");
+    } else {
+        all->count = count;
+        status = review_members(all, err);
+    }
+    if (status != HF_OK) {
+        free(all);
+        free(made);
+        return status;
+    }
+    pthread_mutex_init(&all->mutex, NULL);
+    made->all = all;
+    made->client = members[0]->client;
+    made->has_lost = HF__WAKEUP_CLOSED;
+    *lock = made;
+    return HF_OK;
 }
 
 int hf__all_check_fork(const hf_lock *lock, hf_error *err)
@@ -70,12 +119,39 @@ int hf__all_check_fork(const hf_lock *lock, hf_error *err)
 
 /* ------------------------------------------------------------------ acquiring --------------------------------- */
 
-/* An earlier hf_cancel() ends the rounds at once. */
-static void begin_rounds(hf__all *all, hf__rounds *rounds, int64_t wait_ms, const hf_stop *stop)
-{
-    bool cancelled;
+/* One that does not block has one step in progress at a time, and belongs to the thread on which that step ends. */
+typedef struct acquire_call {
+    hf_lock       *lock;
+    struct hf__op *outcome; /* NULL: the call blocks */
+    hf__rounds     rounds;
+    hf__fan_out    fan;
+    hf_lock       *held[];
+} acquire_call;
 
-    *rounds = (hf__rounds){.members = all->members, .count = all->count, .begun_us = hf__now_us()};
+static void note_member(void *call, hf_lock *member, int status, const hf_error *err)
+{
+    hf__rounds_note(&((acquire_call *)call)->rounds, member, status, err);
+}
+
+static acquire_call *new_acquire(hf_lock *lock)
+{
+    acquire_call *call = calloc(1, sizeof *call + lock->all->count * sizeof call->held[0]);
+
+    if (call == NULL)
+        return NULL;
+    call->lock = lock;
+    call->fan = (hf__fan_out){.each = note_member, .arg = call, .reporter = lock->client};
+    return call;
+}
+
+/* An earlier hf_cancel() ends the rounds at once. */
+static void begin_rounds(acquire_call *call, int64_t wait_ms, const hf_stop *stop)
+{
+    hf__all    *all = call->lock->all;
+    hf__rounds *rounds = &call->rounds;
+    bool        cancelled;
+
+    *rounds = (hf__rounds){.members = all->members, .held = call->held, .count = all->count, .begun_us = hf__now_us()};
     rounds->until_us = hf__after_ms(rounds->begun_us, wait_ms);
     rounds->bounds = (hf__bounds){
         .until_us = hf__after_ms(rounds->until_us, all->server_timeout_ms), .cancels = &all->cancels, .stop = stop};
@@ -86,10 +162,8 @@ static void begin_rounds(hf__all *all, hf__rounds *rounds, int64_t wait_ms, cons
     rounds->bounds.cancels_seen = atomic_load(&all->cancels);
     pthread_mutex_unlock(&all->mutex);
     hf__rounds_begin(rounds);
-    if (cancelled) {
-        rounds->status = hf__fail(&rounds->err, HF_CANCELLED, "the wait was cancelled");
-        rounds->step = HF__ROUNDS_DONE;
-    }
+    if (cancelled)
+        hf__rounds_fail(rounds, HF_CANCELLED, "the wait was cancelled");
 }
 
 /* Fills the grant, which may be NULL, if the rounds have succeeded. */
@@ -108,127 +182,99 @@ static void end_rounds(hf_lock *lock, const hf__rounds *rounds, hf_grant *grant)
     grant->left_ms = grant->lease_ms = hf__all_left(lock, hf__held_grant_left_ms);
 }
 
-static int run_step(const hf__rounds *rounds, hf_error *err)
+static void after_step(void *call);
+
+static void after_pause(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *call)
 {
-    if (rounds->step == HF__ROUNDS_ACQUIRE)
-        return hf__acquire_blocking(rounds->member, rounds->wait_ms, &rounds->bounds, NULL, err);
-    if (rounds->step == HF__ROUNDS_RELEASE)
-        return hf__release_until(rounds->member, rounds->bounds.until_us, err);
-    int64_t left_us = rounds->wake_us - hf__now_us();
-    if (left_us > 0)
+    (void)lock, (void)status, (void)grant, (void)err;
+    after_step(call);
+}
+
+/* Both return false if a worker goes on with the call. */
+static bool run_pause(acquire_call *call)
+{
+    if (call->outcome == NULL) {
+        int64_t left_us = MAX(call->rounds.wake_us - hf__now_us(), 0);
         nanosleep(&(struct timespec){.tv_nsec = left_us * 1000}, NULL);
-    return HF_OK;
+        return true;
+    }
+    int status = hf__worker_part_pause(call->lock, call->rounds.wake_us, after_pause, call);
+    if (status != HF_OK)
+        hf__rounds_fail(&call->rounds, status, hf__worker_start_failure(status));
+    return status != HF_OK;
+}
+
+static bool run_step(acquire_call *call)
+{
+    const hf__rounds *r = &call->rounds;
+
+    if (r->step == HF__ROUNDS_ACQUIRE)
+        return hf__fan_out_acquire(&call->fan, r->batch, r->batch_size, r->wait_ms, r->bounds);
+    if (r->step == HF__ROUNDS_RELEASE)
+        return hf__fan_out_release(&call->fan, r->batch, r->batch_size, r->bounds.until_us);
+    return run_pause(call);
+}
+
+static bool run_rounds(acquire_call *call)
+{
+    for (; call->rounds.step != HF__ROUNDS_DONE; hf__rounds_advance(&call->rounds))
+        if (!run_step(call))
+            return false;
+    return true;
 }
 
 int hf__all_acquire(hf_lock *lock, int64_t wait_ms, const hf_stop *stop, hf_grant *grant, hf_error *err)
 {
-    hf__rounds rounds;
-    hf_error   step_err;
+    acquire_call *call = new_acquire(lock);
 
-    begin_rounds(lock->all, &rounds, wait_ms, stop);
-    while (rounds.step != HF__ROUNDS_DONE)
-        hf__rounds_advance(&rounds, run_step(&rounds, &step_err), &step_err);
-    end_rounds(lock, &rounds, grant);
-    if (rounds.status != HF_OK && err != NULL)
-        *err = rounds.err;
-    return rounds.status;
+    if (call == NULL)
+        return hf__fail(err, HF_EEXHAUSTED, "out of memory for a claim");
+    begin_rounds(call, wait_ms, stop);
+    run_rounds(call);
+    end_rounds(lock, &call->rounds, grant);
+    int status = call->rounds.status;
+    if (status != HF_OK && err != NULL)
+        *err = call->rounds.err;
+    free(call);
+    return status;
 }
 
-/* ------------------------------------------------------------------ acquiring without blocking ---------------- */
-
-/* It has one step in progress at a time, and belongs to the thread on which that step ends. */
-typedef struct started_acquire {
-    hf_lock       *lock;
-    struct hf__op *outcome;
-    hf__rounds     rounds;
-} started_acquire;
-
-static hf_done_fn on_step;
-
-static int start_step(started_acquire *acquire)
+static void report_acquire(acquire_call *call)
 {
-    const hf__rounds *rounds = &acquire->rounds;
-    hf__bounds        bounds = rounds->bounds;
-
-    if (rounds->step == HF__ROUNDS_RELEASE)
-        return hf__worker_part_release(rounds->member, on_step, acquire);
-    if (rounds->step == HF__ROUNDS_PAUSE)
-        return hf__worker_part_pause(acquire->lock, rounds->wake_us, on_step, acquire);
-    if (rounds->member->client != acquire->lock->client)
-        bounds.closing = &acquire->lock->client->worker.closing;
-    return hf__worker_part_acquire(rounds->member, rounds->wait_ms, &bounds, on_step, acquire);
-}
-
-/* A member must not stay held, so a release that cannot be started blocks instead. */
-static void fail_step(hf__rounds *rounds, int status)
-{
-    hf_error err;
-
-    if (rounds->step == HF__ROUNDS_RELEASE)
-        status = run_step(rounds, &err);
-    else
-        hf__fail(&err, status,
-                 status == HF_ECLOSED ? "the client was closed" : "out of memory, threads or descriptors");
-    hf__rounds_advance(rounds, status, &err);
-}
-
-static void report_acquire(started_acquire *acquire)
-{
-    hf__rounds *rounds = &acquire->rounds;
+    hf__rounds *rounds = &call->rounds;
     hf_grant    grant;
 
-    if (rounds->status == HF_CANCELLED && hf_stop_requested(&acquire->lock->client->worker.closing))
-        rounds->status = hf__fail(&rounds->err, HF_ECLOSED, "the client was closed");
-    end_rounds(acquire->lock, rounds, &grant);
+    if (rounds->status == HF_CANCELLED && hf_stop_requested(&call->lock->client->worker.closing))
+        hf__rounds_fail(rounds, HF_ECLOSED, "the client was closed");
+    end_rounds(call->lock, rounds, &grant);
     if (rounds->status == HF_OK)
-        hf__worker_post_grant(acquire->outcome, &grant);
+        hf__worker_post_grant(call->outcome, &grant);
     else
-        hf__worker_post(acquire->outcome, rounds->status, &rounds->err);
-    free(acquire);
+        hf__worker_post(call->outcome, rounds->status, &rounds->err);
+    free(call);
 }
 
-static void continue_acquire(started_acquire *acquire)
+static void after_step(void *call)
 {
-    while (acquire->rounds.step != HF__ROUNDS_DONE) {
-        int status = start_step(acquire);
-        if (status == HF_OK)
-            return;
-        fail_step(&acquire->rounds, status);
-    }
-    report_acquire(acquire);
-}
-
-static void on_step(hf_lock *member, int status, const hf_grant *grant, const hf_error *err, void *arg)
-{
-    started_acquire *acquire = arg;
-
-    (void)member, (void)grant;
-    hf__rounds_advance(&acquire->rounds, status, err);
-    continue_acquire(acquire);
-}
-
-static bool lists_a_member_twice(const hf__all *all)
-{
-    for (size_t i = 0; i < all->count; i++)
-        for (size_t j = 0; j < i; j++)
-            if (all->members[i] == all->members[j])
-                return true;
-    return false;
+    hf__rounds_advance(&((acquire_call *)call)->rounds);
+    if (run_rounds(call))
+        report_acquire(call);
 }
 
 int hf__all_acquire_start(hf_lock *lock, int64_t wait_ms, const hf_stop *stop, hf_done_fn *done, void *arg)
 {
-    if (lists_a_member_twice(lock->all))
+    if (lock->all->has_repeats)
         return HF_EINVALID;
-    started_acquire *acquire = malloc(sizeof *acquire);
-    int              status = acquire != NULL ? hf__worker_reserve(&acquire->outcome, lock, done, arg) : HF_EEXHAUSTED;
+    acquire_call *call = new_acquire(lock);
+    int           status = call != NULL ? hf__worker_reserve(&call->outcome, lock, done, arg) : HF_EEXHAUSTED;
     if (status != HF_OK) {
-        free(acquire);
+        free(call);
         return status;
     }
-    acquire->lock = lock;
-    begin_rounds(lock->all, &acquire->rounds, wait_ms, stop);
-    continue_acquire(acquire);
+    call->fan.then = after_step;
+    begin_rounds(call, wait_ms, stop);
+    if (run_rounds(call))
+        report_acquire(call);
     return HF_OK;
 }
 
@@ -239,81 +285,79 @@ static int64_t one_timeout_from_now(const hf__all *all)
     return hf__after_ms(hf__now_us(), all->server_timeout_ms);
 }
 
+typedef struct release_call {
+    hf__all       *all;
+    struct hf__op *outcome;
+    hf__fan_out    fan;
+    hf_error       worst;
+} release_call;
+
 /* The outcome of a release is HF_LOST if any member was lost, and otherwise the first failure. */
-static void keep_worst(hf_error *worst, int status, const hf_error *err)
+static void keep_worst(void *call, hf_lock *member, int status, const hf_error *err)
 {
+    hf_error *worst = &((release_call *)call)->worst;
+    char      name[HF_SHOWN_NAME];
+
     if (status == HF_OK || worst->status == HF_LOST || (worst->status != HF_OK && status != HF_LOST))
         return;
     *worst = *err;
     worst->status = status;
+    if (status == HF_LOST)
+        hf__fail(worst, HF_LOST,
+                 "the lock \"%s\" was lost before its release; another holder may have run at the same time",
+                 hf__name_show(member->name, member->name_len, name, sizeof name));
 }
 
-static void count_release(hf__all *all, int status)
+static bool release_members(release_call *call)
 {
+    call->fan.each = keep_worst;
+    call->fan.arg = call;
+    return hf__fan_out_release(&call->fan, call->all->members, call->all->count, one_timeout_from_now(call->all));
+}
+
+static void count_release(const release_call *call)
+{
+    hf__all *all = call->all;
+
     pthread_mutex_lock(&all->mutex);
-    if (status != HF_NOT_OWNER && all->levels > 0)
+    if (call->worst.status != HF_NOT_OWNER && all->levels > 0)
         all->levels--;
     pthread_mutex_unlock(&all->mutex);
 }
 
-/* Releases the members in reverse order, like nested locks. */
 int hf__all_release(hf_lock *lock, hf_error *err)
 {
-    hf__all *all = lock->all;
-    int64_t  bound_us = one_timeout_from_now(all);
-    hf_error worst = {0}, member_err;
+    release_call call = {.all = lock->all};
 
-    for (size_t i = all->count; i-- > 0;)
-        keep_worst(&worst, hf__release_until(all->members[i], bound_us, &member_err), &member_err);
-    count_release(all, worst.status);
-    if (worst.status != HF_OK && err != NULL)
-        *err = worst;
-    return worst.status;
+    release_members(&call);
+    count_release(&call);
+    if (call.worst.status != HF_OK && err != NULL)
+        *err = call.worst;
+    return call.worst.status;
 }
 
-/* The releases of all members run side by side, and the last one to end reports. */
-typedef struct started_release {
-    hf__all       *all;
-    struct hf__op *outcome;
-    size_t         pending; /* this and `worst` are under all->mutex */
-    hf_error       worst;
-} started_release;
-
-static void on_release(hf_lock *member, int status, const hf_grant *grant, const hf_error *err, void *arg)
+static void report_release(void *arg)
 {
-    started_release *release = arg;
-    bool             is_last;
+    release_call *call = arg;
 
-    (void)member, (void)grant;
-    pthread_mutex_lock(&release->all->mutex);
-    keep_worst(&release->worst, status, err);
-    is_last = --release->pending == 0;
-    pthread_mutex_unlock(&release->all->mutex);
-    if (!is_last)
-        return;
-    count_release(release->all, release->worst.status);
-    hf__worker_post(release->outcome, release->worst.status, &release->worst);
-    free(release);
+    count_release(call);
+    hf__worker_post(call->outcome, call->worst.status, &call->worst);
+    free(call);
 }
 
-/* The calling thread may own the grants, so it begins each release itself. One that cannot be started blocks. */
 int hf__all_release_start(hf_lock *lock, hf_done_fn *done, void *arg)
 {
-    hf__all         *all = lock->all;
-    started_release *release = calloc(1, sizeof *release);
-    int              status = release != NULL ? hf__worker_reserve(&release->outcome, lock, done, arg) : HF_EEXHAUSTED;
-    int64_t          bound_us = one_timeout_from_now(all);
-    hf_error         err;
+    release_call *call = calloc(1, sizeof *call);
+    int           status = call != NULL ? hf__worker_reserve(&call->outcome, lock, done, arg) : HF_EEXHAUSTED;
 
     if (status != HF_OK) {
-        free(release);
+        free(call);
         return status;
     }
-    release->all = all;
-    release->pending = all->count;
-    for (size_t i = all->count; i-- > 0;)
-        if (hf__worker_part_release(all->members[i], on_release, release) != HF_OK)
-            on_release(all->members[i], hf__release_until(all->members[i], bound_us, &err), NULL, &err, release);
+    call->all = lock->all;
+    call->fan.then = report_release;
+    if (release_members(call))
+        report_release(call);
     return HF_OK;
 }
 

@@ -7,8 +7,8 @@
 
 #include "core/grants/accessors.h"
 
-/* Returns NULL if out of memory. */
-struct hf__all *hf__all_new(hf_lock *const members[], size_t count);
+/* Makes the handle for members that are each valid. Returns HF_OK, HF_EINVALID or HF_EEXHAUSTED. */
+int hf__all_new(hf_lock **lock, hf_lock *const members[], size_t count, hf_error *err);
 
 /* Returns HF_EFORKED if any member belongs to the parent process, otherwise HF_OK. */
 int hf__all_check_fork(const hf_lock *lock, hf_error *err);

@@ -11,6 +11,7 @@
 #include <pthread.h>
 #include <stddef.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <utlist.h>
 
 #include "base/error.h"
@@ -518,7 +519,7 @@ static void op_launch(hf__op *op)
     hf__client_unlock(client);
 }
 
-static int start_acquire(hf_lock *lock, int64_t wait_ms, const hf__bounds *bounds, recipient to)
+static int start_acquire(hf_lock *lock, int64_t wait_ms, bool by_handle, const hf__bounds *bounds, recipient to)
 {
     bool    is_stoppable = bounds->stop != NULL || bounds->closing != NULL;
     hf__op *op;
@@ -528,7 +529,7 @@ static int start_acquire(hf_lock *lock, int64_t wait_ms, const hf__bounds *bound
         return status;
     op->acquire.wake = op_wake;
     op->acquire.serial = hf__client_can(lock->client, HF_CAP_IN_CALL);
-    op->step = (unsigned char)hf__acquire_begin(&op->acquire, lock, wait_ms, true, bounds);
+    op->step = (unsigned char)hf__acquire_begin(&op->acquire, lock, wait_ms, by_handle, bounds);
     op->status = op->acquire.status;
     op_launch(op);
     return HF_OK;
@@ -536,7 +537,8 @@ static int start_acquire(hf_lock *lock, int64_t wait_ms, const hf__bounds *bound
 
 int hf__worker_acquire(hf_lock *lock, int64_t wait_ms, const hf_stop *stop, hf_done_fn *done, void *arg)
 {
-    return start_acquire(lock, wait_ms, &(hf__bounds){.until_us = HF_NEVER_US, .stop = stop}, (recipient){done, arg});
+    return start_acquire(lock, wait_ms, true, &(hf__bounds){.until_us = HF_NEVER_US, .stop = stop},
+                         (recipient){done, arg});
 }
 
 static int release_op_new(hf__op **op, hf_lock *lock, recipient to)
@@ -554,7 +556,7 @@ static void launch_release(hf__op *op)
     op_launch(op);
 }
 
-static int start_release(hf_lock *lock, struct hf__result *result, recipient to)
+static int start_release(hf_lock *lock, struct hf__result *result, int64_t bound_us, recipient to)
 {
     hf__op *op;
     int     status = release_op_new(&op, lock, to);
@@ -564,13 +566,14 @@ static int start_release(hf_lock *lock, struct hf__result *result, recipient to)
         return status;
     }
     op->status = hf__release_begin(&op->release, lock, result, &op->err);
+    op->release.request.deadline_us = MIN(op->release.request.deadline_us, bound_us);
     launch_release(op);
     return HF_OK;
 }
 
 int hf__worker_release(hf_lock *lock, struct hf__result *result, hf_done_fn *done, void *arg)
 {
-    return start_release(lock, result, (recipient){done, arg});
+    return start_release(lock, result, HF_NEVER_US, (recipient){done, arg});
 }
 
 int hf__worker_downgrade(hf_lock *lock, hf_done_fn *done, void *arg)
@@ -608,14 +611,15 @@ void hf__worker_post_grant(hf__op *op, const hf_grant *grant)
     hf__worker_post(op, HF_OK, &(hf_error){0});
 }
 
-int hf__worker_part_acquire(hf_lock *lock, int64_t wait_ms, const hf__bounds *bounds, hf_done_fn *next, void *arg)
+int hf__worker_part_acquire(hf_lock *lock, int64_t wait_ms, bool by_handle, const hf__bounds *bounds, hf_done_fn *next,
+                            void *arg)
 {
-    return start_acquire(lock, wait_ms, bounds, (recipient){next, arg, .is_core = true});
+    return start_acquire(lock, wait_ms, by_handle, bounds, (recipient){next, arg, .is_core = true});
 }
 
-int hf__worker_part_release(hf_lock *lock, hf_done_fn *next, void *arg)
+int hf__worker_part_release(hf_lock *lock, int64_t bound_us, hf_done_fn *next, void *arg)
 {
-    return start_release(lock, NULL, (recipient){next, arg, .is_core = true});
+    return start_release(lock, NULL, bound_us, (recipient){next, arg, .is_core = true});
 }
 
 int hf__worker_part_pause(hf_lock *lock, int64_t until_us, hf_done_fn *next, void *arg)

@@ -35,12 +35,17 @@ int  hf__worker_reserve(struct hf__op **op, hf_lock *lock, hf_done_fn *done, voi
 void hf__worker_post(struct hf__op *op, int status, const hf_error *err);
 void hf__worker_post_grant(struct hf__op *op, const hf_grant *grant);
 
-/* These begin a part of such an operation. Its `next` runs on the worker's thread with no mutex held, and not in
+/* These begin a part of a larger operation. Its `next` runs on the worker's thread with no mutex held, and not in
  * hf_dispatch(). They return HF_OK, or HF_ECLOSED or HF_EEXHAUSTED: then `next` is not called. */
-int hf__worker_part_acquire(hf_lock *lock, int64_t wait_ms, const struct hf__bounds *bounds, hf_done_fn *next,
-                            void *arg);
-int hf__worker_part_release(hf_lock *lock, hf_done_fn *next, void *arg);
+int hf__worker_part_acquire(hf_lock *lock, int64_t wait_ms, bool by_handle, const struct hf__bounds *bounds,
+                            hf_done_fn *next, void *arg);
+int hf__worker_part_release(hf_lock *lock, int64_t bound_us, hf_done_fn *next, void *arg);
 int hf__worker_part_pause(hf_lock *lock, int64_t until_us, hf_done_fn *next, void *arg);
+
+static inline const char *hf__worker_start_failure(int status)
+{
+    return status == HF_ECLOSED ? "the client was closed" : "out of memory, threads or descriptors";
+}
 
 /* These implement the non-blocking functions for valid arguments. A release with a result, which it takes over, is
  * hf_complete_start(). */

@@ -531,7 +531,7 @@ static void leave_to_renewer(hf__release *release, int64_t now_us)
 /* Under the mutex. Judges by the last release whether the others would take long, one after the other. */
 static bool would_take_long(const hf_client *client, int64_t last_us)
 {
-    if (client->manual || hf__client_can(client, HF_CAP_IN_CALL))
+    if (!hf__client_overlaps_requests(client))
         return false;
     return last_us * HASH_COUNT(client->grants) > hf__after_ms(0, client->server_timeout_ms) / CLOSE_DIVISOR;
 }

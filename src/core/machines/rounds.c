@@ -2,6 +2,8 @@
 /* See rounds.h. */
 #include "core/machines/rounds.h"
 
+#include <string.h>
+
 #include "base/error.h"
 #include "base/id.h"
 #include "base/time/clock.h"
@@ -11,6 +13,7 @@
 #include "core/grants/held_grant.h"
 #include "core/machines/acquire.h"
 
+#define BATCH_DIVISOR 8 /* a store that is too slow for a batch gets smaller ones */
 #define PAUSE_DOUBLINGS 6
 #define PAUSE_MAX_US 2000000
 #define PAUSE_SLICE_US 50000 /* a pause notices a cancel after this time */
@@ -21,17 +24,31 @@ static int64_t least(int64_t a, int64_t b)
     return a < b ? a : b;
 }
 
-static size_t first_not_held(const hf__rounds *r)
+/* A member that shares its predecessor's name may have to re-enter that grant. */
+static bool may_join_batch(hf_lock *const *member)
 {
-    return (r->first + r->taken) % r->count;
+    return hf__client_overlaps_requests(member[0]->client) && strcmp(member[-1]->name, member[0]->name) != 0;
+}
+
+static size_t batch_size(const hf__rounds *r, size_t from)
+{
+    size_t left = (from < r->first ? r->first : r->count) - from, size = 1;
+
+    while (size < left && size < r->batch_max && may_join_batch(&r->members[from + size]))
+        size++;
+    return size;
 }
 
 /* A round that waits while it holds members must not be overtaken, because others are waiting for it. */
 static void acquire_next(hf__rounds *r, int64_t wait_ms)
 {
+    size_t from = (r->first + r->taken) % r->count;
+
     r->step = HF__ROUNDS_ACQUIRE;
-    r->member = r->members[first_not_held(r)];
+    r->batch = &r->members[from];
+    r->batch_size = r->taken > 0 && wait_ms == HF_NOWAIT ? batch_size(r, from) : 1;
     r->wait_ms = wait_ms;
+    r->status = HF_OK;
     r->bounds.fair = r->taken > 0 && wait_ms != HF_NOWAIT;
 }
 
@@ -84,14 +101,15 @@ static bool needs_pause(const hf__rounds *r)
     return r->status == HF_BUSY ? r->round > 2 && r->patience_ms == 0 : r->round > 1;
 }
 
-/* Releases the members of a failed round in reverse order, like nested locks, and then goes on. */
+/* Releases the members of a failed round, and then goes on. */
 static void undo_round(hf__rounds *r)
 {
     if (r->taken > 0) {
-        r->taken--;
         r->step = HF__ROUNDS_RELEASE;
-        r->member = r->members[first_not_held(r)];
-        hf__caller_waive_min_hold(r->member);
+        r->batch = r->held;
+        r->batch_size = r->taken;
+        while (r->taken > 0)
+            hf__caller_waive_min_hold(r->held[--r->taken]);
     } else if (!is_worth_another_round(r) || hf__now_us() >= r->until_us) {
         r->step = HF__ROUNDS_DONE;
     } else if (!needs_pause(r)) {
@@ -136,43 +154,76 @@ static void choose_patience(hf__rounds *r)
 
 static void on_grant(hf__rounds *r)
 {
-    if (r->taken == 0)
+    if (r->taken == 1)
         choose_patience(r);
-    if (++r->taken < r->count) {
+    if (r->taken < r->count) {
         acquire_next(r, least(r->patience_ms, hf__ms_until(r->patience_end_us, hf__now_us())));
     } else if (has_lost_a_member(r)) {
         r->status = hf__fail(&r->err, HF_BUSY, "a member's lease ended while the other members were being acquired");
         undo_round(r);
     } else {
-        r->status = HF_OK;
         r->step = HF__ROUNDS_DONE;
     }
 }
 
-static void on_failure(hf__rounds *r, int status, const hf_error *err)
+static void on_failure(hf__rounds *r)
 {
-    r->status = status;
-    r->err = *err;
-    r->refused = first_not_held(r);
+    if (r->status == HF_EUNREACHABLE && r->batch_size > 1)
+        r->batch_max = r->batch_size / BATCH_DIVISOR;
     undo_round(r);
 }
 
 void hf__rounds_begin(hf__rounds *rounds)
 {
     rounds->bounds.has_waited = &rounds->has_waited;
+    rounds->batch_max = HF__WINDOW_ROOM;
     begin_round(rounds);
 }
 
-void hf__rounds_advance(hf__rounds *rounds, int status, const hf_error *err)
+/* A batch fails with its lowest member that has failed, but a refusal hides no other failure. */
+static bool is_worse(const hf__rounds *r, size_t index, int status)
 {
-    if (rounds->step == HF__ROUNDS_ACQUIRE && rounds->taken == 0)
-        rounds->granted_us = hf__now_us();
+    if (r->status == HF_OK)
+        return true;
+    return (status == HF_BUSY) == (r->status == HF_BUSY) ? index < r->refused : status != HF_BUSY;
+}
+
+void hf__rounds_note(hf__rounds *rounds, hf_lock *member, int status, const hf_error *err)
+{
     if (rounds->step == HF__ROUNDS_RELEASE) /* the client repeats a failed release by itself */
+        return;
+    if (status == HF_OK) {
+        rounds->held[rounds->taken++] = member;
+        return;
+    }
+    size_t index = (size_t)(rounds->batch - rounds->members);
+    while (rounds->members[index] != member)
+        index++;
+    if (!is_worse(rounds, index, status))
+        return;
+    rounds->status = status;
+    rounds->err = *err;
+    rounds->refused = index;
+}
+
+void hf__rounds_advance(hf__rounds *rounds)
+{
+    if (rounds->step == HF__ROUNDS_DONE)
+        return;
+    if (rounds->step == HF__ROUNDS_ACQUIRE && rounds->batch == &rounds->members[rounds->first])
+        rounds->granted_us = hf__now_us();
+    if (rounds->step == HF__ROUNDS_RELEASE)
         undo_round(rounds);
-    else if (status != HF_OK)
-        on_failure(rounds, status, err);
     else if (rounds->step == HF__ROUNDS_PAUSE)
         continue_pause(rounds);
+    else if (rounds->status != HF_OK)
+        on_failure(rounds);
     else
         on_grant(rounds);
+}
+
+void hf__rounds_fail(hf__rounds *rounds, int status, const char *text)
+{
+    rounds->status = hf__fail(&rounds->err, status, "%s", text);
+    rounds->step = HF__ROUNDS_DONE;
 }

@@ -6,6 +6,8 @@
  * The first two rounds only try those others. A later one may queue for them (patience.h), but for at most one server
  * timeout in all, which one slow reply could cost it too. So callers cannot deadlock, and a stuck member keeps no other
  * one held.
+ *
+ * Members that are only tried are asked for in batches, so that a large set needs few round trips.
  */
 #ifndef HF_CORE_ROUNDS_H
 #define HF_CORE_ROUNDS_H
@@ -14,8 +16,8 @@
 #include "core/machines/patience.h"
 
 enum hf__rounds_step {
-    HF__ROUNDS_ACQUIRE, /* acquire `member` within wait_ms and `bounds` */
-    HF__ROUNDS_RELEASE, /* release `member` */
+    HF__ROUNDS_ACQUIRE, /* acquire each member of `batch` within wait_ms and `bounds` */
+    HF__ROUNDS_RELEASE, /* release each member of `batch` */
     HF__ROUNDS_PAUSE,   /* sleep until wake_us */
     HF__ROUNDS_DONE,    /* `status` and `err` are final */
 };
@@ -23,22 +25,26 @@ enum hf__rounds_step {
 typedef struct hf__rounds {
     /* The driver sets these, and zeroes the rest. */
     hf_lock *const *members; /* sorted by name */
+    hf_lock       **held;    /* room for all of them */
     size_t          count;
     int64_t         begun_us, until_us;
     hf__bounds      bounds;
 
     /* What the driver is to do next. */
     enum hf__rounds_step step;
-    hf_lock             *member;
+    hf_lock *const      *batch;
+    size_t               batch_size;
     int64_t              wait_ms, wake_us;
     int                  status;
     hf_error             err;
 
-    unsigned round;        /* from 1 */
-    size_t   first, taken; /* the round holds `taken` members, from the index `first` on */
-    size_t   refused;      /* the index of the member that was refused last */
-    int64_t  asked_us;     /* when the round's wait for its first member began */
-    int64_t  granted_us;   /* when that wait ended */
+    unsigned round; /* from 1 */
+    size_t   first; /* the index of the member with which the round has begun */
+    size_t   taken; /* the number of members in `held` */
+    size_t   batch_max;
+    size_t   refused;    /* the index of the member that was refused last */
+    int64_t  asked_us;   /* when the round's wait for its first member began */
+    int64_t  granted_us; /* when that wait ended */
     int64_t  pause_end_us;
     bool     has_waited;
 
@@ -49,7 +55,13 @@ typedef struct hf__rounds {
 
 void hf__rounds_begin(hf__rounds *rounds);
 
-/* Takes the outcome of the step, and chooses the next one. `err` is read only if the status is not HF_OK. */
-void hf__rounds_advance(hf__rounds *rounds, int status, const hf_error *err);
+/* Takes the outcome for one member of the batch, in any order. `err` is read only if the status is not HF_OK. */
+void hf__rounds_note(hf__rounds *rounds, hf_lock *member, int status, const hf_error *err);
+
+/* Chooses the next step, after the pause or all outcomes. */
+void hf__rounds_advance(hf__rounds *rounds);
+
+/* Ends rounds that hold no member. */
+void hf__rounds_fail(hf__rounds *rounds, int status, const char *text);
 
 #endif

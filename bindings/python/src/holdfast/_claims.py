@@ -8,6 +8,7 @@ import threading
 from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial
+from typing import Optional
 
 from . import _aio, _green, _share
 from ._errors import Closed, Error, LockLost, Unreachable
@@ -18,11 +19,15 @@ from ._options import decode_name
 
 log = logging.getLogger("holdfast")
 
-_Failures = list[tuple[Claim, BaseException]]
+_Failures = list[tuple[Optional[Claim], BaseException]]  # None: of all claims together
 
 
 def _as_one(claims: Sequence[Claim]) -> Claim:
     return claims[0] if len(claims) == 1 else Claim.all(*claims)
+
+
+def _can_go_together(claims: Sequence[Claim]) -> bool:
+    return all(claim.held and not claim.lost and not _share.is_shared(claim) for claim in claims)
 
 
 def _release_one(claim: Claim, result: bytes | None) -> None:
@@ -52,6 +57,11 @@ def release(claims: Sequence[Claim], result: bytes | None = None) -> None:
     hf_left() rounds down, so a release may succeed after `lost` has reported a loss. That still counts as a loss.
     """
     failures: _Failures = []
+    try:
+        if len(claims) > 1 and _can_go_together(claims):
+            _release_one(Claim.for_release(*claims), None)
+    except BaseException as error:
+        failures.append((None, error))
     for claim in claims:
         try:
             if claim.lost and result is None:
@@ -66,6 +76,14 @@ def release(claims: Sequence[Claim], result: bytes | None = None) -> None:
 
 async def release_async(claims: Sequence[Claim], result: bytes | None = None) -> None:
     failures: _Failures = []
+    try:
+        if len(claims) > 1 and _can_go_together(claims):
+            together = Claim.for_release(*claims)
+            await _aio.run(together, partial(together.start_release, None))
+    except GeneratorExit:
+        raise
+    except BaseException as error:
+        failures.append((None, error))
     for claim in claims:
         try:
             if claim.lost and result is None:
@@ -110,9 +128,9 @@ def _raise_worst(failures: _Failures, result: bytes | None) -> None:
     """An undelivered release is no error: the work ran under the lock."""
     failures.sort(key=lambda failure: _rank(failure[1]))
     for claim, error in failures:
-        if isinstance(error, LockLost):
+        if isinstance(error, LockLost) and claim:
             raise lost_error(decode_name(claim.name))
         if not isinstance(error, Unreachable) or result is not None:
             raise error
-        text = "the release of %r is retried in the background: %s"
-        this_process().without_store.log.warning(text, decode_name(claim.name), error)
+        what = repr(decode_name(claim.name)) if claim else "a set of locks"
+        this_process().without_store.log.warning("the release of %s is retried in the background: %s", what, error)

@@ -74,6 +74,9 @@ class Claim:
     @classmethod
     def all(cls, *members: Claim) -> Claim:
         """Acquiring it acquires all members or none. It is never held itself, so release the members."""
+    @classmethod
+    def for_release(cls, *members: Claim) -> Claim:
+        """Releasing it releases all members side by side. It is never held itself."""
     def acquire(self, wait_ms: int, on_main_thread: bool, /) -> None:
         """If a signal handler raises, the claim may be held all the same. It cannot be acquired again."""
     def release(self, result: bytes | None, /) -> None:

@@ -51,6 +51,10 @@ def origin(claim: Claim) -> Claim:
     return claim.users.claim if isinstance(claim, _Share) else claim
 
 
+def is_shared(claim: Claim) -> bool:
+    return _users_of(claim) is not None
+
+
 def leave(claim: Claim) -> Claim | None:
     """Give up a claim or a share, and return the claim to release, unless others still use it. May be repeated."""
     users = _users_of(claim)
