@@ -37,6 +37,12 @@ check_servers() {
     JOBS=$((3 * jobs)) LEAVE_OUT=$left_out_label tests/stores/check-servers "$build" "$@"
 }
 
+# The guides' paths from the installation to production. ARGS=--from-source also compiles Holdfast as they say.
+check_paths() {
+    need spring tests wheel
+    all_of_pytest tests/examples/paths/run "$build" "$@"
+}
+
 # The manual's scripts with the newest sqlite3, psql and mysql.
 check_sql_clients() {
     need tests

@@ -44,7 +44,8 @@ def test_go_manual_quotes_tested_code(page):
     blocks = re.findall(r"```go\n(.*?)```", (ROOT / page).read_text(), re.S)
     assert blocks
     for block in blocks:
-        assert any(block in source.read_text() for source in sources), block
+        is_on_the_path = re.match(r"// \w+\.go\n", block)  # tests/examples/paths runs these
+        assert is_on_the_path or any(block in source.read_text() for source in sources), block
 
 
 def test_go_first_lock_waits_for_a_rival(run, server):

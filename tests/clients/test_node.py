@@ -36,7 +36,8 @@ def test_node_manual_shows_programs_that_are_run(page):
     blocks = re.findall(r"```js\n(.*?)```", (ROOT / page).read_text(), re.S)
     assert blocks
     for block in blocks:
-        assert any(block in program for program in programs), block
+        is_on_the_path = re.match(r"// \w+\.mjs\n", block)  # tests/examples/paths runs these
+        assert is_on_the_path or any(block in program for program in programs), block
 
 
 def test_node_example_of_a_test(run):

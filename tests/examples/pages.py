@@ -44,6 +44,18 @@ def blocks_of(page):
     return found
 
 
+def matches(expected, output):
+    """Compares output with the page, ignoring column widths."""
+    pattern = ""
+    for line in expected.splitlines():
+        if line.strip() == "...":
+            pattern += "(?:.*\n)*"
+        else:
+            parts = re.split(r"\s*\.\.\.\s*", re.sub(" +", " ", line.rstrip()))
+            pattern += ".*".join(map(re.escape, parts)) + " ?\n"
+    return re.fullmatch(pattern, re.sub(" +", " ", output)) is not None
+
+
 def block_with(page, part):
     """Returns the text of the only block of a guide's page that contains `part`."""
     (text,) = (block.text for block in blocks_of(f"guide/{page}") if part in block.text)

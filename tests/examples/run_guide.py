@@ -36,7 +36,7 @@ import time
 import urllib.parse
 
 import yaml
-from pages import DOCS, Failure, blocks_of
+from pages import DOCS, Failure, blocks_of, matches
 from sandbox import TIMEOUT, Sandbox
 
 HOLDFAST, ROOT, URL = sys.argv[1:4]
@@ -54,18 +54,6 @@ CASE = os.environ.get("HF_CASE", "")
 # The rows of the table of features that say "no" for some store, and the commands that need them.
 FEATURES = {"semaphore": r"--permits|rate-limit\.sh", "tokens": r"holdfast lock|maintenance\.sh",
             "`once`": r"holdfast\W+(once|jobs)|--sequence|(barrier|pause)\.sh"}
-
-
-def matches(expected, output):
-    """Compares output with the page, ignoring column widths."""
-    pattern = ""
-    for line in expected.splitlines():
-        if line.strip() == "...":
-            pattern += "(?:.*\n)*"
-        else:
-            parts = re.split(r"\s*\.\.\.\s*", re.sub(" +", " ", line.rstrip()))
-            pattern += ".*".join(map(re.escape, parts)) + " ?\n"
-    return re.fullmatch(pattern, re.sub(" +", " ", output)) is not None
 
 
 def compare(block, output):

@@ -25,7 +25,7 @@ def block(page, language, word):
     return next(text for text in blocks if word in text)
 
 
-FIRST_LOCK = block("docs/guide/go.md", "go", "package main")
+FIRST_LOCK = block("docs/guide/go.md", "go", "one at a time")
 REPLACE = block("docs/operation/install.md", "sh", "go mod edit")
 
 

@@ -5,6 +5,8 @@ import re
 
 from support import ROOT
 
+RECIPES = "examples/python/README.md"
+
 
 def examples_of(page, language="python"):
     """Yield each block of code with an id that names its page and its heading, as in docs/guide/python.md#tests."""
@@ -17,6 +19,6 @@ def examples_of(page, language="python"):
 
 
 def example_with(text, page, language="python"):
-    """Return the one block of a page of the guide that contains the text."""
-    (code,) = [code for _, code in examples_of(f"docs/guide/{page}", language) if text in code]
+    """Return the one block of a page that contains the text."""
+    (code,) = [code for _, code in examples_of(page, language) if text in code]
     return code

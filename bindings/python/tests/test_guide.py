@@ -11,14 +11,16 @@ import pytest
 import redis
 
 import holdfast
-from manual import example_with, examples_of
+from manual import examples_of
 from support import PATIENCE, ROOT, until, waiting
 
 pytestmark = pytest.mark.usefixtures("holdfast_store")
 
 
 def recipe(text):
-    return example_with(text, "python.md")
+    pages = "docs/guide/python.md", "bindings/python/examples/README.md"
+    (code,) = [code for page in pages for _, code in examples_of(page) if text in code]
+    return code
 
 
 def run(code, log):
@@ -56,8 +58,8 @@ def rows(file, query):
 @pytest.mark.parametrize("page", ["docs/guide/python.md", "bindings/python/README.md"])
 def test_a_transaction_lock_books_a_room_once(page):
     (code,) = [code for _, code in examples_of(page) if "hotel.db" in code]
-    run(code.replace("= 12,", "= 11,"), [])
-    slow = code.replace('db.execute("INSERT', 'import time; time.sleep(0.1); db.execute("INSERT')
+    run(code.replace("12", "11"), [])
+    slow = code.replace('cursor.execute("INSERT', 'import time; time.sleep(0.1); cursor.execute("INSERT')
     with ThreadPoolExecutor(4) as pool:
         list(pool.map(lambda _: run(slow, []), range(4)))
     assert rows("hotel.db", "SELECT room FROM booking") == [(11,), (12,)]

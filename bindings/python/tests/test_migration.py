@@ -97,7 +97,7 @@ def test_a_semaphore_admits_its_number(local, name):
 
 @pytest.mark.parametrize("rival", ["flock report.lock", "holdfast run nightly/report --"])
 def test_a_script_with_both_locks_yields_to_either(rival):
-    script = example_with("flock -n", "migration.md", "sh").replace("-- report", "-- echo ran >>log")
+    script = example_with("flock -n", "docs/guide/migration.md", "sh").replace("-- report", "-- echo ran >>log")
     with subprocess.Popen([*rival.split(), "tee", "held"], stdin=subprocess.PIPE):
         until(Path("held").exists)
         assert subprocess.run(script, shell=True, timeout=PATIENCE).returncode != 0

@@ -17,7 +17,8 @@ from manual import examples_of
 from support import PATIENCE, ROOT
 
 PAGES = ("docs/guide/python.md", "bindings/python/README.md")
-EXAMPLE_IDS, EXAMPLES = zip(*(example for page in PAGES for example in examples_of(page)))
+EXAMPLE_PAGES = (*PAGES, "bindings/python/examples/README.md")
+EXAMPLE_IDS, EXAMPLES = zip(*(example for page in EXAMPLE_PAGES for example in examples_of(page)))
 
 
 def output(*command, **options):

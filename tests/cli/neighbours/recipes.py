@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The code blocks of docs/guide/jobs.md and recipes.md, and a small site for their web servers."""
+"""The code blocks of docs/guide/jobs.md, recipes.md and shell.md, and a small site for their web servers."""
 
 import re
 import urllib.request
@@ -7,7 +7,8 @@ from pathlib import Path
 
 from job import TIMEOUT
 
-PAGES = "".join((Path(__file__).parents[3] / "docs/guide" / name).read_text() for name in ("jobs.md", "recipes.md"))
+GUIDE = Path(__file__).parents[3] / "docs/guide"
+PAGES = "".join((GUIDE / name).read_text() for name in ("jobs.md", "recipes.md", "shell.md"))
 BLOCKS = re.findall(r"(?ms)^```(\w+)\n(.*?)^```$", PAGES)
 CRONTABS = [text for language, text in BLOCKS if language == "crontab"]
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The shop of web.py: the code of docs/guide/frameworks.md with default settings.
+"""The shop of web.py: the code of examples/python/README.md with default settings.
 
 Its workers are paused and killed.
 """
@@ -30,7 +30,7 @@ from harness import until
 from servers import PATIENCE, connect, execute, unguarded
 
 ROOT = Path(__file__).resolve().parents[3]
-PAGE = (ROOT / "docs/guide/frameworks.md").read_text("utf-8")
+PAGE = (ROOT / "examples/python/README.md").read_text("utf-8")
 COMMANDS = {
     "Django": "gunicorn --no-control-socket --bind fd://{fd} django.core.wsgi:get_wsgi_application()",
     "FastAPI": "uvicorn --fd {fd} api:app",

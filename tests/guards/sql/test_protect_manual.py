@@ -113,8 +113,8 @@ def test_a_file_can_be_sent_whole(tmp_path):
 
 if not IS_MYSQL:
 
-    def test_the_tutorial(tmp_path):
-        step = (ROOT / "docs/guide/tutorial.md").read_text().split("Lock inside a database transaction")[1]
+    def test_the_script_of_the_guide(tmp_path):
+        step = (ROOT / "docs/guide/transaction-lock.md").read_text().split("## In a script")[1]
         printed = shell(f"cd {tmp_path}\n" + blocks(step, "sh"))
         assert "ERROR" not in printed
         assert printed.splitlines()[-1] == blocks(step, "output").strip()

@@ -233,7 +233,7 @@ def test_node(takes_the_lock, published, tmp_path):
 def test_go(takes_the_lock, tmp_path):
     readme = "bindings/go/README.md"
     module = re.search(r'import (".*?")', (TREE / readme).read_text())[1]
-    (tmp_path / "main.go").write_text(block("docs/guide/go.md", "go", "package main").replace('"holdfast"', module))
+    (tmp_path / "main.go").write_text(block("docs/guide/go.md", "go", "one at a time").replace('"holdfast"', module))
     downloads = f"https://example.org/holdfast/releases/download/v{VERSION}"
     agent = block(readme, "sh", "curl").replace(downloads, FILES.as_uri())
     assert "https:" not in agent

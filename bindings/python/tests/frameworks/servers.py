@@ -21,8 +21,8 @@ TIMEOUT = 60
 
 
 def write_recipes():
-    """Write the files of docs/guide/frameworks.md into the current folder."""
-    page = (ROOT / "docs/guide/frameworks.md").read_text("utf-8")
+    """Write the files of examples/python/README.md into the current folder."""
+    page = (ROOT / "examples/python/README.md").read_text("utf-8")
     for file, code in re.findall(r"^```python\n# (\S+)\n(.*?)^```", page, re.M | re.S):
         Path(file).write_text(code)
 

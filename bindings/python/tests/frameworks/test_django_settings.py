@@ -12,7 +12,7 @@ from test_schema import new_database
 
 import holdfast
 from databases import Bank, only, silence
-from manual import example_with
+from manual import RECIPES, example_with
 
 SETTINGS = """
 DEBUG = False
@@ -43,7 +43,7 @@ def project(bank):
 def manage(project, *words, settings="", status=0):
     """Return what the command has written to its standard error."""
     base = Path(__file__).with_name("apps").joinpath("bank/settings.py").read_text()
-    recipe = example_with('INSTALLED_APPS += ["holdfast.django"]', "frameworks.md")
+    recipe = example_with('INSTALLED_APPS += ["holdfast.django"]', RECIPES)
     Path("settings.py").write_text("\n".join([base, SETTINGS, recipe, settings]))
     command = [sys.executable, "-B", "-m", "django", *words, "--settings=settings"]
     env = environment(DATABASE_URL=project.url, HOLDFAST_STORE="memory:")

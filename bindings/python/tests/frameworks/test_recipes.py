@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The code of docs/guide/frameworks.md, the traps that it avoids, and the Python of two pages that lead to it."""
+"""The code of examples/python/README.md, the traps that it avoids, and the Python of README.md."""
 
 import asyncio
 import os
@@ -22,7 +22,7 @@ from servers import TIMEOUT, celery, concurrently, environment, gunicorn, result
 
 import holdfast
 from databases import django_connection
-from manual import example_with, examples_of
+from manual import RECIPES, example_with, examples_of
 from support import in_loop, server, until, until_async, variants, waiting
 
 
@@ -45,7 +45,7 @@ def db(postgres, monkeypatch):
     url = f"{postgres.rpartition('/')[0]}/{name}"
     monkeypatch.setenv("DATABASE_URL", url)
     with psycopg.connect(url, autocommit=True) as db:
-        db.execute(example_with("CREATE TABLE", "frameworks.md", "sql"))
+        db.execute(example_with("CREATE TABLE", RECIPES, "sql"))
         yield db
 
 
@@ -178,7 +178,7 @@ async def test_fastapi_commits_before_it_answers(db, monkeypatch, holdfast_store
     holdfast.install_guards(db, take_over=1)
     book_19_guests(db)
     monkeypatch.setenv("DATABASE_URL", os.environ["DATABASE_URL"].replace("postgresql:", "postgresql+asyncpg:"))
-    Path("api.py").write_text(Path("api.py").read_text() + BOOKING + example_with("# in api.py", "frameworks.md"))
+    Path("api.py").write_text(Path("api.py").read_text() + BOOKING + example_with("# in api.py", RECIPES))
     api, answers = runpy.run_path("api.py", {"mail_confirmation": mail_confirmation}), []
     async with httpx.AsyncClient(transport=httpx.ASGITransport(watched_app), base_url="http://localhost") as http:
         await http.post("/accounts/1/orders", json={"cents": 1}, headers={"Idempotency-Key": "a"})
@@ -213,35 +213,6 @@ def test_the_deposits_of_the_readme_add_up(db, holdfast_store):
     db.execute("INSERT INTO account VALUES(7, 100)")
     run_two_callers(db, "account", deposit, lambda: waiting(holdfast_store))
     assert column(db, "SELECT balance FROM account WHERE id = 7") == [150]
-
-
-DJANGO_BOOKING = """
-import django, holdfast
-from django.db import connection, models, transaction
-
-django.setup()
-day, guest = "2030-05-01", "Ada"
-
-class Booking(models.Model):
-    day = models.DateField()
-    guest = models.TextField(primary_key=True)
-
-    class Meta:
-        app_label, db_table = "bank", "booking"
-
-"""
-
-
-def test_only_one_of_two_guests_gets_the_last_booking(db):
-    def book():
-        env = environment(DJANGO_SETTINGS_MODULE="bank.settings")
-        subprocess.run([sys.executable, "-c", DJANGO_BOOKING + code], env=env, check=True, timeout=2 * TIMEOUT)
-
-    code = example_with("Booking", "transaction-lock.md")
-    holdfast.install_guards(db)
-    book_19_guests(db)
-    run_two_callers(db, "booking", book)
-    assert column(db, "SELECT count(*) FROM booking") == [20]
 
 
 def process_at(port):

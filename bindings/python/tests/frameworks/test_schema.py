@@ -21,8 +21,9 @@ from servers import TIMEOUT, environment, write_recipes
 
 import holdfast
 import holdfast.alembic
-from databases import Bank, only, silence
+from databases import Bank, connect, only, silence
 from holdfast.django.operations import Protect
+from manual import example_with
 from support import ROOT, variants
 
 
@@ -32,6 +33,15 @@ def new_database(bank):
         return str(Path(name).resolve())
     bank.outside(f"CREATE DATABASE {name}")
     return f"{bank.url.rpartition('/')[0]}/{name}"
+
+
+@only("-plain")
+def test_the_first_lock_commits_with_each_driver(bank):
+    url, code = new_database(bank), example_with("hotel.db", "docs/guide/python.md")
+    for _ in range(2):
+        exec(code.replace('sqlite3.connect("hotel.db")', "connection"), {"connection": connect(bank.driver, url)})
+    with closing(Bank(f"{bank.driver}-plain", url)) as new:
+        assert new.outside("SELECT count(*) FROM booking") == 1
 
 
 @only("sqlite3-core", "psycopg-core", "mysqldb-core")

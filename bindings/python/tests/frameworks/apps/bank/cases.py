@@ -19,7 +19,7 @@ import holdfast
 pytestmark = pytest.mark.usefixtures("holdfast_store")
 
 if not admin.site.is_registered(Account):
-    runpy.run_path("admin.py")  # of docs/guide/frameworks.md
+    runpy.run_path("admin.py")  # of examples/python/README.md
 
 
 @transaction.non_atomic_requests

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The callers of the service of docs/guide/frameworks.md. test_service.py completes and runs this project."""
+"""The callers of the service of examples/python/README.md. test_service.py completes and runs this project."""
 
 import os
 import subprocess

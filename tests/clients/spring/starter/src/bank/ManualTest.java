@@ -214,11 +214,12 @@ class ManualTest {
         assertEquals(HoldfastException.HF_MISMATCH, refusal.code());
     }
 
+    /** tests/examples/paths runs the blocks that name their files. */
     @ParameterizedTest
     @ValueSource(strings = {"docs/guide/spring.md", "README.md"})
     void theManualHasNoOtherExamples(String page) throws IOException {
         String source = read("tests/clients/spring/starter/src/bank/ManualTest.java");
-        assertThat(Pattern.compile("```java (.*?)```").matcher(read(page)).results())
+        assertThat(Pattern.compile("```java (?!// src/)(.*?)```").matcher(read(page)).results())
                 .isNotEmpty()
                 .allMatch(example -> source.contains(example.group(1)));
     }

@@ -55,7 +55,7 @@ class RecipeTest {
         JDBC.execute("CREATE TABLE account (id VARCHAR(64) PRIMARY KEY, balance INT NOT NULL)");
         JDBC.execute("CREATE TABLE booking (room INT, night DATE, guest VARCHAR(64))");
         String[] properties = Files.readAllLines(Path.of(System.getProperty("source"), "docs/guide/spring.md")).stream()
-                .filter(line -> line.matches("(holdfast|spring)\\.\\S+=\\S+") && !line.startsWith("holdfast.url"))
+                .filter(line -> line.matches("holdfast\\.\\S+=\\S+"))
                 .toArray(String[]::new);
         String[] servers = {
             "--holdfast.url=sqlite:" + folder + "/locks.db",
