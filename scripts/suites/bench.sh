@@ -41,6 +41,13 @@ bench_protection() {
 
 # ---- Beside what a user would take instead ----
 
+# Each feature in each language, on Redis, PostgreSQL and MySQL, beside the usual libraries.
+bench_features() {
+    need spring tests wheel
+    need_peers redisson node-redlock
+    bench/features/run "$build" "$@"
+}
+
 # Other lock libraries. Without options, it also runs service, sale and clients.
 bench_peers() {
     need tests

@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * peers_delay_proxy PORT MICROSECONDS [sleep]
+ * peers_delay_proxy PORT MICROSECONDS [sleep|count]
  *
  * Forwards connections to PORT on loopback, and delays each direction. Prints the port on which it listens.
  *
  * The delay counts from the kernel's time of arrival and ends in a busy wait. The proxy's own wake-ups, which a network
  * does not have, therefore add nothing to it. With `sleep` the delay is a little longer, but the proxy leaves its
  * processor to a client and a server that are under load.
+ *
+ * With `count` it sleeps too, and answers each byte of its standard input with the number of requests so far. A request
+ * is all that a client sends on a connection before it gets a reply, so commands that travel together count as one.
  */
 #include <err.h>
 #include <netinet/in.h>
@@ -31,11 +34,13 @@ typedef struct piece {
     char    bytes[8192];
 } piece;
 
-/* polled[0] is the listener. Sockets 2n and 2n + 1 are the two sides of one connection. */
+/* polled[0] is the listener, and polled[1] the standard input. Socket 2n is a client's, and 2n + 1 its server's. */
 static struct pollfd polled[SOCKETS_MAX];
 static int           sockets[SOCKETS_MAX]; /* -1: the connection has ended */
 static bool          shut_down[SOCKETS_MAX];
+static bool          awaits_reply[SOCKETS_MAX];
 static nfds_t        socket_count = 2;
+static long          requests;
 
 static piece  queue[PIECES_MAX];
 static size_t head, tail;
@@ -89,7 +94,7 @@ static void add_socket(nfds_t at, int fd)
     setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
     setsockopt(fd, SOL_SOCKET, SO_TIMESTAMPNS, &(int){1}, sizeof(int));
     sockets[at] = fd;
-    shut_down[at] = false;
+    shut_down[at] = awaits_reply[at] = false;
     polled[at] = (struct pollfd){.fd = fd, .events = POLLIN};
 }
 
@@ -119,6 +124,10 @@ static void receive(nfds_t from, int64_t delay_ns)
         polled[from].fd = -1;
     else if (message.msg_controllen == sizeof control)
         memcpy(&arrival, control + CMSG_LEN(0), sizeof arrival);
+    if (p->len > 0 && from % 2 == 0 && !awaits_reply[from]) {
+        awaits_reply[from] = true;
+        requests++;
+    }
     p->to = from ^ 1;
     p->due_ns = nanoseconds(arrival) + delay_ns;
 }
@@ -139,6 +148,7 @@ static void deliver_due(void)
     while (head < tail && queue[head % PIECES_MAX].due_ns <= nanoseconds(now())) {
         const piece *p = &queue[head++ % PIECES_MAX];
 
+        awaits_reply[p->to] = false;
         if (p->len > 0)
             send(sockets[p->to], p->bytes, (size_t)p->len, MSG_NOSIGNAL);
         else
@@ -158,18 +168,31 @@ static void await_work(bool may_sleep)
         sched_yield();
 }
 
+static void report_requests(void)
+{
+    char byte;
+
+    if (read(STDIN_FILENO, &byte, 1) != 1)
+        exit(0);
+    printf("%ld\n", requests);
+    fflush(stdout);
+}
+
 int main(int argc, char **argv)
 {
-    bool may_sleep = argc == 4 && strcmp(argv[3], "sleep") == 0;
+    bool counts = argc == 4 && strcmp(argv[3], "count") == 0;
+    bool may_sleep = counts || (argc == 4 && strcmp(argv[3], "sleep") == 0);
 
     if (argc != 3 && !may_sleep)
-        errx(64, "usage: peers_delay_proxy PORT MICROSECONDS [sleep]");
+        errx(64, "usage: peers_delay_proxy PORT MICROSECONDS [sleep|count]");
     polled[0] = (struct pollfd){.fd = start_listening(), .events = POLLIN};
-    polled[1].fd = -1;
+    polled[1] = (struct pollfd){.fd = counts ? STDIN_FILENO : -1, .events = POLLIN};
     for (;;) {
         await_work(may_sleep);
         if (polled[0].revents != 0)
             accept_client(atoi(argv[1]));
+        if (polled[1].revents != 0)
+            report_requests();
         for (nfds_t i = 2; i < socket_count && tail - head < PIECES_MAX; i++)
             if (polled[i].revents != 0)
                 receive(i, atoi(argv[2]) * INT64_C(1000));
