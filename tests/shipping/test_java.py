@@ -118,7 +118,7 @@ def test_mvn_install_gives_all_modules_and_they_use_the_agent_on_the_path(run, t
     (tmp_path / "bin").mkdir()
     (tmp_path / "bin/holdfast").symlink_to(next(DIST.glob(f"holdfast-*-linux-{NATIVE}")))
     write_program(tmp_path)
-    install = block(INSTALLING, "sh", "mvn").splitlines()[0]
+    install = block("docs/guide/java.md", "sh", "mvn").splitlines()[0]
     jar = f"repository/{GROUP_FOLDER}/holdfast/*/holdfast-*[0-9].jar"
     run(f"{install} -q -B; PATH=$PWD/bin:$PATH java -cp {jar} Order.java", SOURCE=str(source))
     for module in MODULES:
