@@ -11,7 +11,8 @@ import pytest
 from conftest import HOLDFAST
 from test_days import BERLIN, Days
 
-PAGE = (Path(__file__).resolve().parents[2] / "docs/guide/jobs.md").read_text()
+ROOT = Path(__file__).resolve().parents[2]
+PAGE = "".join((ROOT / page).read_text() for page in ("docs/guide/jobs.md", "examples/shell/jobs.md"))
 REPORT = '#!/bin/sh\n[ -z "$BROKEN" ] && echo "${HOLDFAST_PERIOD:-$HOLDFAST_NAME}" >>log\n'
 
 
@@ -59,7 +60,7 @@ def test_work_succeeds_once_in_seven_days(shell):
 
 
 def test_only_force_starts_a_job_without_tries(shell):
-    fail, retry, force = recipe("Work that is done once", 1).splitlines()
+    fail, retry, force = recipe("Results and tries").splitlines()
     outputs = [shell.run(line)[1] for line in (fail, retry, force, retry)]
     assert outputs == ["exit code 1\n", "exit code 80\n", "repaired\n", ""] and not shell.successes()
 
@@ -95,7 +96,7 @@ def test_a_skipped_call_is_late(shell):
 
 
 def test_since_and_tolerate_delay_the_alarm(shell):
-    Path(shell.sandbox.path("jobs.schedule")).write_text("STRICT=yes\n" + recipe("The file").replace("2026", "2021"))
+    Path(shell.sandbox.path("jobs.schedule")).write_text(recipe("A new job").replace("2026", "2021"))
     assert [shell.at(when).is_late("nightly/stock") for when in ("03-11 04:50", "03-11 05:00")] == [False, True]
     shell.at("03-11 09:00").run("holdfast once --every '0 0/5 * * * ?' sync/feeds report")
     assert [shell.at(when).is_late("sync/feeds") for when in ("03-11 09:15", "03-11 09:20")] == [False, True]
@@ -108,7 +109,7 @@ def test_the_history_has_each_run_and_no_skipped_call(shell):
 
 
 def test_an_expected_job_becomes_overdue(shell):
-    expect, show, forget = recipe("Which jobs ran", 1).splitlines()
+    expect, show, forget = recipe("A new job", 1).splitlines()
     for when, state in ("03-01 12:00", "expected"), ("03-02 04:50", "expected"), ("03-02 05:10", "missed"):
         assert state in shell.at(when).run(f"{expect} >/dev/null; {show}")[1].splitlines()[1]
     assert shell.run(forget)[0] == 0 and shell.jobs()["jobs"] == []
@@ -123,6 +124,11 @@ def test_an_accepted_run_is_not_repeated(shell):
     assert [shell.run(line)[1] for line in (accept, repeat, job)] == ["", "accepted\n", ""]
     assert not shell.is_late("billing/mail")
     assert len(shell.successes()) == 1
+
+
+@pytest.mark.parametrize("hour", ["00:30", "01:30", "02:30", "03:30"])
+def test_the_report_runs_at_any_hour(shell, hour):
+    assert shell.at(f"03-02 {hour}").run(recipe("A report after three imports"))[1].split()[-1] == "report"
 
 
 def test_the_report_needs_each_import_of_its_day(shell):

@@ -50,9 +50,10 @@ def test_java_has_metrics_and_logs(run, tmp_path):
 
 
 def test_java_recipes_for_metrics_are_those_that_run():
-    for page, source in [("java", "bindings/java/core/src/test/java/holdfast/MetricsInOwnJvm.java"),
-                         ("spring", "tests/clients/monitoring/java/src/main/resources/application.properties")]:
-        text = (ROOT / f"docs/guide/{page}.md").read_text()
+    properties = "tests/clients/monitoring/java/src/main/resources/application.properties"
+    for page, source in [("examples/java.md", "bindings/java/core/src/test/java/holdfast/MetricsInOwnJvm.java"),
+                         ("docs/guide/spring.md", properties)]:
+        text = (ROOT / page).read_text()
         recipe = re.search(r"## Metrics\n.*?```\w+\n(.*?)```", text, re.S)[1]
         assert "".join(recipe.split()) in "".join((ROOT / source).read_text().split())
 
@@ -72,7 +73,7 @@ def test_java_examples_are_compiled():
                ROOT / "bindings/java/core/src/test/java/holdfast/ManualTest.java",
                ROOT / "bindings/java/core/src/test/java/holdfast/MetricsInOwnJvm.java"]
     compiled = "".join("".join(source.read_text().split()) for source in sources)
-    for page in ["docs/guide/java.md", "bindings/java/README.md"]:
+    for page in ["docs/guide/java.md", "examples/java.md", "bindings/java/README.md"]:
         for example in re.findall(r"```java\n(.*?)```", (ROOT / page).read_text(), re.S):
             assert "".join(example.split()) in compiled, example
     for name in ["Grant", "SpringGuards", "SpringTransactions"]:

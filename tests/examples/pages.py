@@ -6,6 +6,12 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 DOCS = ROOT / "docs"
+# The pages of the guide whose further recipes are among the examples.
+SEQUELS = {
+    "guide/c.md": "../examples/c.md",
+    "guide/jobs.md": "../examples/shell/jobs.md",
+    "guide/recipes.md": "../examples/shell/README.md",
+}
 
 
 class Failure(Exception):
@@ -44,6 +50,10 @@ def blocks_of(page):
     return found
 
 
+def blocks_with_sequel(page):
+    return blocks_of(page) + (blocks_of(SEQUELS[page]) if page in SEQUELS else [])
+
+
 def matches(expected, output):
     """Compares output with the page, ignoring column widths."""
     pattern = ""
@@ -58,7 +68,7 @@ def matches(expected, output):
 
 def block_with(page, part):
     """Returns the text of the only block of a guide's page that contains `part`."""
-    (text,) = (block.text for block in blocks_of(f"guide/{page}") if part in block.text)
+    (text,) = (block.text for block in blocks_with_sequel(f"guide/{page}") if part in block.text)
     return text
 
 

@@ -9,7 +9,7 @@ Each page runs twice, on SQLite and on Redis, in its own directory and database.
 except in the tutorial. Its output must match the ```output block that follows it, where "..." matches any text, or any
 lines if it stands alone. systemd units are checked with systemd-analyze. The commands in units, crontabs and Kubernetes
 YAML are run. A block in any other language fails, unless "<!-- not run: REASON -->" precedes it. HF_CASE selects runs
-by name, such as "recipes-redis". The blocks of examples/shell/README.md run after those of recipes.md.
+by name, such as "recipes-redis". The pages in examples/shell run after recipes.md and jobs.md.
 
 The second form runs recipes.md and jobs.md on any store. It leaves out the blocks that need a feature which,
 by the table in stores/README.md, the store lacks. Both forms run the opening example of the store's own page.
@@ -36,7 +36,7 @@ import time
 import urllib.parse
 
 import yaml
-from pages import DOCS, Failure, blocks_of, matches
+from pages import DOCS, Failure, blocks_of, blocks_with_sequel, matches
 from sandbox import TIMEOUT, Sandbox
 
 HOLDFAST, ROOT, URL = sys.argv[1:4]
@@ -46,7 +46,7 @@ SCHEME = URL.partition(":")[0]
 PAGES = ["guide/tutorial.md", "guide/shell.md", "guide/recipes.md", "guide/migration.md", "guide/jobs.md",
          "operation/README.md", "operation/troubleshooting.md"]
 # The first two forms check only the text of these pages.
-PROSE_PAGES = ["guide/concepts.md", "guide/c.md", "reference/guards.md", "../src/transaction/statements.md",
+PROSE_PAGES = ["guide/concepts.md", "guide/c.md", "../examples/c.md", "reference/guards.md", "../src/transaction/statements.md",
                "reference/errors.md", "reference/metrics.md"]
 STORE_PAGES = {"mysql": "databases", "postgresql": "databases", "redis-sentinel": None, "redis-cluster": None}
 CASE = os.environ.get("HF_CASE", "")
@@ -264,11 +264,10 @@ def check_texts(pages):
 def main():
     if LIBRARY:
         readme = list(itertools.dropwhile(lambda block: block.language != "c", blocks_of("../README.md")))
-        guide = [block for block in blocks_of("guide/c.md") if not block.skip_reason]
+        guide = [block for block in blocks_with_sequel("guide/c.md") if not block.skip_reason]
         failures = run_c_page(readme) + run_c_page(guide)
         sys.exit("\n".join(f"FAILED: {failure}" for failure in failures) or 0)
-    blocks = {page: blocks_of(page) for page in PAGES}
-    blocks["guide/recipes.md"] += blocks_of("../examples/shell/README.md")
+    blocks = {page: blocks_with_sequel(page) for page in PAGES}
     failures = list(check_texts(PAGES + PROSE_PAGES))
     jobs = [(page, on_url) for page in PAGES for on_url in (False, True) if CASE in case_name(page, on_url)]
     if ONLY_RECIPES:

@@ -48,7 +48,7 @@ def of_cronjob(title, text):
 
 
 def recipes():
-    guide = (ROOT / "docs/guide/jobs.md").read_text()
+    guide = "".join((ROOT / page).read_text() for page in ("docs/guide/jobs.md", "examples/shell/jobs.md"))
     for cron, command in re.findall(r"(?m)^(\S+ \S+) \* \* \* +(holdfast once .*)", guide):
         yield Recipe("crontab", cron, shlex.split(command))
     hour, minute = re.search(r"OnCalendar=\*-\*-\* (\d+):(\d+)", guide).groups()

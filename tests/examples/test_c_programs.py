@@ -4,7 +4,7 @@ import os
 import textwrap
 
 import pytest
-from pages import ROOT, block_with, blocks_of, line_with, replaced
+from pages import ROOT, block_with, blocks_with_sequel, line_with, replaced
 
 QUOTED = ["upload.c", "prefork.c", "check.c", "metrics.c"]  # the page has some lines of each, in this order
 
@@ -44,7 +44,8 @@ def test_the_example_is_the_program_of_the_page(name):
 
 
 def test_the_excerpts_are_from_the_examples():
-    excerpts = [block.text for block in blocks_of("guide/c.md") if block.language == "c" and "main(" not in block.text]
+    blocks = blocks_with_sequel("guide/c.md")
+    excerpts = [block.text for block in blocks if block.language == "c" and "main(" not in block.text]
     assert len(excerpts) == len(QUOTED)
     for name, excerpt in zip(QUOTED, excerpts):
         source = (ROOT / "examples" / name).read_text()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The replacements of docs/guide/migration.md for flock and for Python's libraries, as the page spells them."""
+"""The manual's replacements for flock and for Python's libraries, as its pages spell them."""
 
 import re
 import subprocess
@@ -10,13 +10,13 @@ import pytest
 import redis
 
 import holdfast
-from manual import example_with
+from manual import RECIPES, example_with
 from support import PATIENCE, ROOT, is_free, until
 
 
 def replacements(old):
     """Return the pieces of code in the second cell of the row whose first cell contains `old`."""
-    rows = re.findall(r"^\| (.*) \| (.*) \|$", (ROOT / "docs/guide/migration.md").read_text("utf-8"), re.M)
+    rows = re.findall(r"^\| (.*) \| (.*) \|$", (ROOT / RECIPES).read_text("utf-8"), re.M)
     (cell,) = [second for first, second in rows if old in first]
     return re.findall(r"`(.*?)`", cell)
 

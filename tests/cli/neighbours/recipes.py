@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""The code blocks of docs/guide/jobs.md, recipes.md and shell.md, and a small site for their web servers."""
+"""The code blocks of the pages about the command, and a small site for their web servers."""
 
 import re
 import urllib.request
@@ -7,8 +7,10 @@ from pathlib import Path
 
 from job import TIMEOUT
 
-GUIDE = Path(__file__).parents[3] / "docs/guide"
-PAGES = "".join((GUIDE / name).read_text() for name in ("jobs.md", "recipes.md", "shell.md"))
+ROOT = Path(__file__).parents[3]
+FILES = [*(f"docs/guide/{name}.md" for name in ("jobs", "recipes", "shell")), "examples/shell/jobs.md",
+         "examples/shell/README.md"]
+PAGES = "".join((ROOT / file).read_text() for file in FILES)
 BLOCKS = re.findall(r"(?ms)^```(\w+)\n(.*?)^```$", PAGES)
 CRONTABS = [text for language, text in BLOCKS if language == "crontab"]
 

@@ -306,8 +306,9 @@ def test_only_a_success_or_a_refusal_finishes_an_order(mysql, redis_url):
 
 
 def test_the_example_has_the_code_of_the_page():
-    page = (Path(__file__).parents[3] / "docs/guide/transactions.md").read_text()
-    blocks = re.findall(r"```java(.*?)```", page.partition("## Call an outside service once")[2], re.DOTALL)
+    page = (Path(__file__).parents[3] / "examples/spring/README.md").read_text()
+    section = page.partition("## With a payment gateway")[2].partition("\n## ")[0]
+    blocks = re.findall(r"```java(.*?)```", section, re.DOTALL)
     for block, name in zip(blocks, ["Settlement", "Payments"], strict=True):
         source = (EXAMPLE / f"src/main/java/cabinets/{name}.java").read_text()
         assert "".join(block.split()) in "".join(source.split())

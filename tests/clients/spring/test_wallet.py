@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""A wallet moves from Redisson as docs/guide/migration.md says.
+"""A wallet moves from Redisson as examples/spring/from-redisson.md says.
 
 A version is "redisson", or a list of the patches in wallet/, such as "annotated,one-connection". A plus sign joins the
 versions of instances that serve together. Each pool has its default size.
@@ -23,8 +23,8 @@ import pytest
 from workers import BUILD, DIES_WITH_US, FOLDER, PATIENCE, Worker, background, numbers, server, wait_for
 
 SOURCE = Path(__file__).parent / "wallet"
-PAGE = (SOURCE.parents[3] / "docs/guide/migration.md").read_text()
-SECTION = PAGE.partition("### In Spring Boot")[2].partition("\n## ")[0]
+PAGE = (SOURCE.parents[3] / "examples/spring/from-redisson.md").read_text()
+SECTION = PAGE.partition("## In Spring Boot")[2].partition("\n## ")[0]
 PROJECT = BUILD / "spring-examples/tests/clients/spring/wallet"
 JARS = {"hikari": PROJECT / "target/dependency", "druid": PROJECT / "druid/target/dependency"}
 URL_PROPERTY = {"hikari": "spring.datasource.url", "druid": "spring.datasource.dynamic.datasource.master.url"}

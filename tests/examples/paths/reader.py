@@ -3,7 +3,8 @@
 
 The reader saves each block whose first line names a file, or appends it if that line says "in FILE". The reader runs
 each block of commands in one folder, keeps the shell's variables between them, and compares the output with the page.
-A block after "<!-- keeps running -->" starts a server, which lasts until the next such block.
+A block after "<!-- keeps running -->" starts a server, which lasts until the next such block. One after
+"<!-- not run: REASON -->" is left out.
 """
 import os
 import re
@@ -22,19 +23,20 @@ TIMEOUT = 1800  # seconds for a block, which may compile Holdfast on a busy mach
 END = "is now ready for production"
 BLOCK = re.compile(r"(?ms)^(<!-- keeps running -->\n)? *```(\w+)\n(.*?)^ *```\n(?:\n```output\n(.*?)^```$)?")
 FILE = re.compile(r"(?:#|//|--|<!--) (in )?([\w/]+\.\w+)(?: -->)?\n")
+PLACEHOLDERS = [("= $1", "= ?"), ("= $2", "= ?"), ("$1, $2, $3", "?, ?, ?")]
 
 
 def path_of(page):
     path, end, _ = (DOCS / "guide" / page).read_text().partition(END)
     assert end, f"{page} does not say where its path ends"
-    return path
+    return re.sub(r"(?ms)^<!-- not run: .*?^```$", "", path)
 
 
 def changes_for_mysql(page):
-    """Returns the pairs of the page's table "in place of, write", after those of its sentence about placeholders."""
+    """Returns the pairs of the page's table "in place of, write"."""
     section = path_of(page).partition("## On MySQL and MariaDB")[2].partition("\n## ")[0]
-    placeholders = re.findall(r"`(\$\d)`", section)
-    return [(text, "?") for text in placeholders] + re.findall(r"(?m)^\| `(.*?)` \| `(.*?)`", section)
+    changes = re.findall(r"(?m)^\| `(.*?)` \| `(.*?)`", section)
+    return changes + PLACEHOLDERS if "write `?` for each" in section else changes
 
 
 class Reader(ExitStack):
