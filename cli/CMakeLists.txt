@@ -1,12 +1,5 @@
-# The command. It is a user of the library like any other: it includes <holdfast.h> and nothing of src/.
-#
-#   run/     run, once, lock and wait: the subcommands that wait
-#   admin/   ls, show, jobs, break, forget, renew, unlock, doctor, probe and schema
-#   guard/   holdfast guard
-#   bench/   holdfast bench
-#   monitor/ metrics and top
-#   serve/   the agent of the clients for Go, Node and Java
-#   common/  code that those share; they do not include each other
+# The command. It is a user of the library like any other: of src/ it includes only the inline functions for hex and
+# UTF-8. ARCHITECTURE.md lists its folders.
 hf_need_module(SMARTCOLS smartcols libsmartcols-dev)
 
 include(CheckSymbolExists)
@@ -97,7 +90,7 @@ add_executable(holdfast_cli
   run/guardian/requests.c
   run/guardian/witness.c
   $<IF:$<BOOL:${HF_HAVE_MALLINFO2}>,bench/heap_glibc.c,bench/heap_unknown.c>)
-target_include_directories(holdfast_cli PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
+target_include_directories(holdfast_cli PRIVATE ${CMAKE_CURRENT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/src)
 target_link_libraries(holdfast_cli PRIVATE Holdfast::holdfast PkgConfig::SMARTCOLS)
 add_subdirectory(monitor)
 add_subdirectory(serve)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "admin/admin.h"
+#include "base/unicode.h"
 #include "common/exit.h"
 #include "common/help.h"
 #include "common/log.h"
@@ -12,7 +13,6 @@
 
 #define UNLOCK_WAIT_MS 10000
 #define SPACE " \t\r\n"
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
 
 /* Replaces the operand with the bare token. Files and CI variables add white space, and `lock --fence` a number. */
 static int read_token(struct admin_options *options)
@@ -26,8 +26,7 @@ static int read_token(struct admin_options *options)
         text[fread(text, 1, sizeof(text) - 1, stdin)] = '\0';
     else
         snprintf(text, sizeof(text), "%s", options->operand);
-    if (strncmp(token, BYTE_ORDER_MARK, strlen(BYTE_ORDER_MARK)) == 0)
-        token += strlen(BYTE_ORDER_MARK);
+    token = hf__skip_bom(token);
     token += strspn(token, SPACE);
     char *end = token + strcspn(token, SPACE);
     if (end == token)

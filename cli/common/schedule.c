@@ -9,6 +9,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/unicode.h"
 #include "common/hash.h"
 #include "common/text.h"
 
@@ -18,7 +19,6 @@
 #define WORDS_MAX (FIELDS_MAX + 7) /* one more than the longest line has */
 #define ENTRY_SIZE_MIN 8           /* bytes; no line with a job is shorter */
 #define BLANKS " \t"
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
 #define NO_BREAK_SPACE "\xc2\xa0"
 #define EXAMPLE "0 3 * * 1-5  2h  nightly/report"
 
@@ -286,8 +286,7 @@ static int parse_line(struct parser *parser, const char *bytes, size_t length)
     if (length > LINE_SIZE_MAX)
         return fail(parser, "the line is longer than %d bytes", LINE_SIZE_MAX);
     snprintf(line, sizeof(line), "%.*s", (int)length, bytes);
-    if (strncmp(text, BYTE_ORDER_MARK, strlen(BYTE_ORDER_MARK)) == 0) /* also inside files that were joined */
-        text += strlen(BYTE_ORDER_MARK);
+    text = hf__skip_bom(text); /* also inside files that were joined */
     text += strspn(text, BLANKS);
     if (isalpha((unsigned char)*text) && strchr(text, '=') != NULL)
         return parse_setting(parser, text);

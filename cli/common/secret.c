@@ -14,6 +14,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/hex.h"
+
 #include <holdfast.h>
 
 #define BLANKS " \t\r\n"
@@ -104,11 +106,9 @@ static bool is_secret(const char *name, size_t length)
     size_t count = 0;
 
     for (size_t i = 0; i < length; i++) {
-        int c = (unsigned char)name[i];
-        if (c == '%' && i + 2 < length && strspn(name + i + 1, "0123456789abcdefABCDEF") >= 2) {
-            c = (int)strtol((char[]){name[i + 1], name[i + 2], '\0'}, NULL, 16) & 0xff;
+        unsigned char c = (unsigned char)name[i];
+        if (c == '%' && i + 2 < length && hf__hex_read(&c, 1, name + i + 1))
             i += 2;
-        }
         if (c == '-' || c == '_' || c == ' ')
             continue;
         if (count == sizeof(plain) - 1)

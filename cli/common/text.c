@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* UTF-8 is validated as in RFC 3629: no overlong forms, no surrogates, nothing above U+10FFFF. */
+/* See text.h. */
 #include "common/text.h"
 
 #include <langinfo.h>
@@ -9,29 +9,11 @@
 #include <string.h>
 #include <wchar.h>
 
-/* Decodes one character. Returns its length in bytes, or 0 if it is invalid. */
-static size_t utf8_read(const char *bytes, size_t length, uint32_t *character)
-{
-    static const uint32_t min[] = {0, 0, 0x80, 0x800, 0x10000};
-    unsigned char         first = (unsigned char)bytes[0];
-    size_t                size = first < 0x80 ? 1 : first < 0xc0 ? 0 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
-    uint32_t              c = size == 1 ? first : first & (0xffu >> (size + 1));
-
-    if (size == 0 || size > length || first >= 0xf8)
-        return 0;
-    for (size_t i = 1; i < size; i++) {
-        if (((unsigned char)bytes[i] & 0xc0) != 0x80)
-            return 0;
-        c = c << 6 | ((unsigned char)bytes[i] & 0x3f);
-    }
-    if (c < min[size] || c > 0x10ffff || (c >= 0xd800 && c <= 0xdfff))
-        return 0;
-    *character = c;
-    return size;
-}
+#include "base/hex.h"
+#include "base/unicode.h"
 
 /* Characters that a terminal may interpret, or that hide or reorder adjacent text. */
-static bool is_dangerous(uint32_t c)
+static bool is_dangerous(long c)
 {
     return c < 0x20 || c == 0x5c || (c >= 0x7f && c < 0xa0) || c == 0xad || c == 0x61c || c == 0x180e ||
            (c >= 0x200b && c <= 0x200f) || (c >= 0x2028 && c <= 0x202e) || (c >= 0x2060 && c <= 0x206f) ||
@@ -49,8 +31,8 @@ char *text_escape(const char *bytes, size_t length)
     char *text = malloc(length * 4 + 1), *out = text;
 
     for (size_t i = 0; text != NULL && i < length;) {
-        uint32_t c = 0;
-        size_t   size = utf8_read(bytes + i, length - i, &c);
+        long   c = 0;
+        size_t size = hf__utf8_read(bytes + i, length - i, &c);
         if (size > 0 && !is_dangerous(c) && (c < 0x80 || wide)) {
             out = mempcpy(out, bytes + i, size);
             i += size;
@@ -67,8 +49,8 @@ char *text_escape(const char *bytes, size_t length)
 bool text_is_printable(const char *bytes, size_t length)
 {
     for (size_t i = 0; i < length;) {
-        uint32_t c = 0;
-        size_t   size = utf8_read(bytes + i, length - i, &c);
+        long   c = 0;
+        size_t size = hf__utf8_read(bytes + i, length - i, &c);
         if (size == 0) {
             c = (unsigned char)bytes[i];
             size = 1;
@@ -81,7 +63,7 @@ bool text_is_printable(const char *bytes, size_t length)
 }
 
 /* The JSON writer escapes only ASCII controls. Other dangerous characters would reach a terminal unescaped. */
-static bool is_json_safe(uint32_t c)
+static bool is_json_safe(long c)
 {
     return c < 0x7f || !is_dangerous(c);
 }
@@ -91,9 +73,9 @@ char *text_utf8(const char *bytes, size_t length)
     char *text = malloc(length * 3 + 1), *out = text;
 
     for (size_t i = 0; text != NULL && i < length;) {
-        uint32_t c;
-        size_t   size = utf8_read(bytes + i, length - i, &c);
-        bool     safe = size > 0 && is_json_safe(c);
+        long   c;
+        size_t size = hf__utf8_read(bytes + i, length - i, &c);
+        bool   safe = size > 0 && is_json_safe(c);
         out = safe ? mempcpy(out, bytes + i, size) : mempcpy(out, "\xef\xbf\xbd", 3);
         i += size > 0 ? size : 1;
     }
@@ -104,10 +86,10 @@ char *text_utf8(const char *bytes, size_t length)
 
 bool text_is_json_safe(const char *bytes, size_t length)
 {
-    uint32_t c;
+    long c;
 
     for (size_t i = 0, size; i < length; i += size) {
-        size = utf8_read(bytes + i, length - i, &c);
+        size = hf__utf8_read(bytes + i, length - i, &c);
         if (size == 0 || !is_json_safe(c))
             return false;
     }
@@ -118,10 +100,8 @@ char *text_hex(const char *bytes, size_t length)
 {
     char *text = malloc(length * 2 + 1);
 
-    for (size_t i = 0; text != NULL && i < length; i++)
-        sprintf(text + i * 2, "%02x", (unsigned char)bytes[i]);
     if (text != NULL)
-        text[length * 2] = '\0';
+        hf__hex_write(text, bytes, length);
     return text;
 }
 

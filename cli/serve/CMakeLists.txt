@@ -1,7 +1,7 @@
 # holdfast serve. On other systems than Linux it is the whole command.
 if(NOT TARGET holdfast_cli)
   add_executable(holdfast_cli main.c ../common/companion.c ../common/full_result.c)
-  target_include_directories(holdfast_cli PRIVATE ..)
+  target_include_directories(holdfast_cli PRIVATE .. ${PROJECT_SOURCE_DIR}/src)
   target_link_libraries(holdfast_cli PRIVATE Holdfast::holdfast_static holdfast_libc)
   set_target_properties(holdfast_cli PROPERTIES OUTPUT_NAME holdfast)
   include(${PROJECT_SOURCE_DIR}/cmake/notices.cmake)

@@ -8,6 +8,7 @@
 #include <sys/param.h>
 #include <time.h>
 
+#include "base/hex.h"
 #include "common/full_result.h"
 #include "serve/host.h"
 
@@ -198,21 +199,16 @@ static bool database_must_have_mark(const hf_period *period, int64_t done_ms)
 
 void handle_describe_result(const struct handle *handle, int64_t done_ms, struct output *output)
 {
-    static const char digits[] = "0123456789abcdef";
-    unsigned char     result[HF_RESULT_MAX];
-    char              hex[2 * HF_RESULT_MAX + 1], *at = hex;
-    int64_t           length = hf_result(handle->lock, result, sizeof(result));
-    hf_period         period = period_of(handle);
+    unsigned char result[HF_RESULT_MAX];
+    char          hex[2 * HF_RESULT_MAX + 1];
+    int64_t       length = hf_result(handle->lock, result, sizeof(result));
+    hf_period     period = period_of(handle);
 
     if (handle->is_cut) {
         length = sizeof(cut_result) - 1;
         memcpy(result, cut_result, (size_t)length);
     }
-    for (int64_t i = 0; i < length; i++) {
-        *at++ = digits[result[i] >> 4];
-        *at++ = digits[result[i] & 15];
-    }
-    *at = '\0';
+    hf__hex_write(hex, result, (size_t)MAX(length, 0));
     output_plain(output, ",\"result\":", hex);
     if (database_must_have_mark(&period, done_ms))
         describe_mark(handle, &period, output);

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "base/hex.h"
 #include "serve/input.h"
 
 #define NUMBER_MAX 0x1p53
@@ -112,22 +113,15 @@ static bool are_names(const json_t *value)
     return json_array_size(value) > 0 && json_array_size(value) <= NAMES_MAX;
 }
 
-static int digit_value(char digit)
-{
-    return digit <= '9' ? digit - '0' : digit - 'a' + 10;
-}
-
 static bool read_hex(const json_t *value, struct bytes *bytes)
 {
     const char *digits = json_string_value(value);
     size_t      count = json_string_length(value);
 
-    if (digits == NULL || count % 2 != 0 || strspn(digits, "0123456789abcdef") != count)
+    if (digits == NULL || count % 2 != 0 || strspn(digits, HF_HEX_LOWER) != count)
         return false;
     *bytes = (struct bytes){calloc(1, count / 2 + 1), count / 2};
-    for (size_t i = 0; bytes->data != NULL && i < bytes->length; i++)
-        bytes->data[i] = (char)(digit_value(digits[2 * i]) << 4 | digit_value(digits[2 * i + 1]));
-    return bytes->data != NULL;
+    return bytes->data != NULL && hf__hex_read(bytes->data, bytes->length, digits);
 }
 
 static bool read_value(const json_t *value, enum type type, void *field)

@@ -13,6 +13,7 @@
 #include "base/error.h"
 #include "base/io/file.h"
 #include "base/time/clock.h"
+#include "base/unicode.h"
 #include "base/url/url.h"
 #include "base/url/url_paste.h"
 #include "core/stores.h"
@@ -22,7 +23,6 @@
 #define TEXT_SIZE 65536
 #define PIPE_WAIT_MS 5000
 #define BLANKS " \t"
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
 
 void hf__store_file_blame(const char *path, hf_error *err)
 {
@@ -105,8 +105,7 @@ static char *strip(char *line)
 
 static int find_url(char *text, char url[HF_URL_SIZE], hf_error *err)
 {
-    if (strncmp(text, BYTE_ORDER_MARK, strlen(BYTE_ORDER_MARK)) == 0)
-        text += strlen(BYTE_ORDER_MARK);
+    text = hf__skip_bom(text);
     while (text != NULL) {
         const char *line = strip(strsep(&text, "\r\n"));
         if (line[0] == '\0')

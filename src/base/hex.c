@@ -3,43 +3,6 @@
 
 #include <string.h>
 
-static int value_of(char digit)
-{
-    int letter = (digit | 0x20) - 'a';
-
-    return digit >= '0' && digit <= '9' ? digit - '0' : letter >= 0 && letter < 6 ? letter + 10 : -1;
-}
-
-int hf__hex_value(char digit, const char *alphabet)
-{
-    int value = value_of(digit);
-
-    return value >= 0 && alphabet[value] == digit ? value : -1;
-}
-
-char *hf__hex_write(char *to, const void *bytes, size_t len)
-{
-    const unsigned char *from = bytes;
-
-    for (size_t i = 0; i < len; i++) {
-        *to++ = HF_HEX_LOWER[from[i] >> 4];
-        *to++ = HF_HEX_LOWER[from[i] & 15];
-    }
-    *to = '\0';
-    return to;
-}
-
-bool hf__hex_read(void *bytes, size_t len, const char *text)
-{
-    for (size_t i = 0; i < len; i++) {
-        int high = value_of(text[2 * i]), low = high < 0 ? -1 : value_of(text[2 * i + 1]);
-        if (low < 0)
-            return false;
-        ((unsigned char *)bytes)[i] = (unsigned char)(high << 4 | low);
-    }
-    return true;
-}
-
 void hf__hex_add(hf__buffer *to, const void *bytes, size_t len)
 {
     if (hf__buffer_reserve(to, 2 * len))

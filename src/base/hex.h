@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Bytes as pairs of hexadecimal digits. */
+/* Bytes as pairs of hexadecimal digits. The command uses the inline functions too. */
 #ifndef HF_BASE_HEX_H
 #define HF_BASE_HEX_H
 
@@ -10,14 +10,38 @@
 #define HF_HEX_UPPER "0123456789ABCDEF"
 #define HF_DIGEST_HEX (2 * HF_SHA256_SIZE + 1) /* bytes of a digest with its NUL */
 
-/* Returns the value of a digit of HF_HEX_LOWER or HF_HEX_UPPER, or -1 if that alphabet lacks it. */
-int hf__hex_value(char digit, const char *alphabet);
+/* Returns the value of a digit in either case, or -1. */
+static inline int hf__hex_value(char digit)
+{
+    int letter = (digit | 0x20) - 'a';
+
+    return digit >= '0' && digit <= '9' ? digit - '0' : letter >= 0 && letter < 6 ? letter + 10 : -1;
+}
 
 /* Writes 2 * len digits in lower case, and a NUL. Returns the place of that NUL. */
-char *hf__hex_write(char *to, const void *bytes, size_t len);
+static inline char *hf__hex_write(char *to, const void *bytes, size_t len)
+{
+    const unsigned char *from = bytes;
+
+    for (size_t i = 0; i < len; i++) {
+        *to++ = HF_HEX_LOWER[from[i] >> 4];
+        *to++ = HF_HEX_LOWER[from[i] & 15];
+    }
+    *to = '\0';
+    return to;
+}
 
 /* Reads len bytes. Returns false unless the text begins with 2 * len digits, in either case. */
-bool hf__hex_read(void *bytes, size_t len, const char *text);
+static inline bool hf__hex_read(void *bytes, size_t len, const char *text)
+{
+    for (size_t i = 0; i < len; i++) {
+        int high = hf__hex_value(text[2 * i]), low = high < 0 ? -1 : hf__hex_value(text[2 * i + 1]);
+        if (low < 0)
+            return false;
+        ((unsigned char *)bytes)[i] = (unsigned char)(high << 4 | low);
+    }
+    return true;
+}
 
 void hf__hex_add(hf__buffer *to, const void *bytes, size_t len);
 

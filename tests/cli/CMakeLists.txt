@@ -2,7 +2,7 @@
 set(cli ${PROJECT_SOURCE_DIR}/cli)
 hf_test(NAME cli-units SOURCES units.c ${cli}/admin/loopback.c ${cli}/common/duration.c ${cli}/common/text.c
   ${cli}/common/secret.c)
-target_include_directories(test_cli-units PRIVATE ${cli})
+target_include_directories(test_cli-units PRIVATE ${cli} ${PROJECT_SOURCE_DIR}/src)
 hf_test(NAME cli-guardian SOURCES guardian.c
   ${cli}/run/guardian/command.c ${cli}/run/guardian/guardian.c ${cli}/run/guardian/guardian_loop.c
   ${cli}/run/guardian/hook.c ${cli}/run/guardian/lifeline.c ${cli}/run/guardian/requests.c

@@ -45,6 +45,13 @@ def test_the_label_of_a_store_keeps_its_user(sandbox):
     assert f'store="redis://joe@{CLOSED_ADDRESS}"' in output(sandbox, "metrics", "--store", URL)
 
 
+def test_a_password_file_in_utf16_is_refused(sandbox, tmp_path):
+    file = tmp_path / "password"
+    file.write_text("secret\r\n", encoding="utf-16")
+    text = output(sandbox, "ls", "--store", f"redis://{CLOSED_ADDRESS}?password-file={file}")
+    assert "has NUL bytes, as UTF-16 does; save it as UTF-8" in text
+
+
 def test_an_option_before_the_subcommand(sandbox):
     assert "'holdfast ls --store URL'" in output(sandbox, "--store", URL, "ls")
 

@@ -13,8 +13,10 @@
 #include "base/error.h"
 #include "base/io/file.h"
 #include "base/os/files.h"
+#include "base/unicode.h"
 
 #define PASSWORD_MAX 4096
+#define TEXT_SIZE (PASSWORD_MAX + 8) /* leaves room for a byte-order mark, and shows whether a line is too long */
 
 struct hf__password {
     char           *path; /* absolute, because the process may call chdir(); NULL: the file cannot be reread */
@@ -40,7 +42,7 @@ static ssize_t read_line(int fd, char *text, size_t size)
 /* Sets *line to an allocated copy of the file's first line. */
 static int read_password(char **line, int fd, const char *path, hf_error *err)
 {
-    char    text[PASSWORD_MAX + 2];
+    char    text[TEXT_SIZE];
     ssize_t len = read_line(fd, text, sizeof text - 1);
     int     status = HF_OK;
 
@@ -49,11 +51,16 @@ static int read_password(char **line, int fd, const char *path, hf_error *err)
     if (len < 0)
         return hf__fail_sys(err, HF_EINVALID, errno, "the password file %s cannot be read", path);
     text[len] = '\0';
-    text[strcspn(text, "\r\n")] = '\0';
-    if (strlen(text) > PASSWORD_MAX)
+    char *first = hf__skip_bom(text), *end = first + strcspn(first, "\r\n");
+    bool  has_nul = *end == '\0' && end < text + len;
+    *end = '\0';
+    if (has_nul)
+        status =
+            hf__fail(err, HF_EINVALID, "the password file %s has NUL bytes, as UTF-16 does; save it as UTF-8", path);
+    else if (end - first > PASSWORD_MAX)
         status = hf__fail(err, HF_EINVALID, "the password file %s has a first line of more than %d bytes", path,
                           PASSWORD_MAX);
-    else if ((*line = strdup(text)) == NULL)
+    else if ((*line = strdup(first)) == NULL)
         status = hf__fail(err, HF_EEXHAUSTED, "out of memory for a password");
     explicit_bzero(text, sizeof text);
     return status;
@@ -141,9 +148,6 @@ const char *hf__password_hint(const char *text)
 {
     size_t len = strlen(text);
 
-    if (strncmp(text, "\xef\xbb\xbf", 3) == 0 || strncmp(text, "\xff\xfe", 2) == 0 || strncmp(text, "\xfe\xff", 2) == 0)
-        return "the password file begins with a byte-order mark, which counts as part of the password: save it as "
-               "UTF-8 without one";
     if (len > 0 && (is_blank(text[0]) || is_blank(text[len - 1])))
         return "the password file's line begins or ends with a space, which counts as part of the password";
     return NULL;

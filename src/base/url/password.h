@@ -12,8 +12,8 @@
 
 typedef struct hf__password hf__password;
 
-/* Reads the first line of the file. HF_OK, HF_EINVALID (the file cannot be read, or its line is too long),
- * HF_EEXHAUSTED. */
+/* Reads the first line of the file. HF_OK, HF_EINVALID (the file cannot be read, or its line is too long or
+ * has NUL bytes), HF_EEXHAUSTED. */
 int  hf__password_open(hf__password **password, const char *path, hf_error *err);
 void hf__password_close(hf__password *password); /* wipes the password; NULL is allowed */
 

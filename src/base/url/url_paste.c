@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "base/error.h"
+#include "base/unicode.h"
 #include "base/url/driver_strings.h"
 #include "base/url/url.h"
 #include "base/url/url_options.h"
@@ -480,7 +481,7 @@ int hf__url_parse_pasted(hf_url *url, const char *text, bool (*is_store)(const c
         return hf__url_parse(url, text, err);
     memset(url, 0, sizeof *url);
     strcpy(copy, text);
-    status = rewrite(&out, unquote(starts_with(copy, "\xef\xbb\xbf") ? copy + 3 : copy), is_store, err);
+    status = rewrite(&out, unquote(hf__skip_bom(copy)), is_store, err);
     if (status == HF_OK)
         status = hf__url_parse(url, out.text, err);
     if (status == HF_EINVALID && has_comment(text))

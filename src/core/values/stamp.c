@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "base/error.h"
+#include "base/hex.h"
 #include "base/id.h"
-#include "base/sha256.h"
 #include "base/url/url.h"
 
 int hf__epoch_take(int64_t *epoch, hf_url *url, hf_error *err)
@@ -36,21 +36,10 @@ int64_t hf__fence_in_epoch(int64_t fence, int64_t epoch)
     return fence > 0 && fence <= INT64_MAX - base ? base + fence : 0;
 }
 
-/* Writes the first 128 bits of the SHA-256. */
-static void digest_hex(const void *bytes, size_t len, char hex[HF_ID_HEX])
-{
-    unsigned char digest[HF_SHA256_SIZE];
-    hf_id         half;
-
-    hf__sha256(bytes, len, digest);
-    memcpy(half.bytes, digest, sizeof half.bytes);
-    hf__id_hex(&half, hex);
-}
-
 int hf__stamp_format(char stamp[HF_STAMP_SIZE], const hf_claim *claim, hf__issue issue, hf_error *err)
 {
     int64_t fence = hf__fence_in_epoch(claim->fence, issue.epoch);
-    char    name[HF_ID_HEX], id[HF_ID_HEX];
+    char    name[HF_DIGEST_HEX], id[HF_DIGEST_HEX];
 
     if (claim->mode != HF_MODE_EXCLUSIVE)
         return hf__fail(err, HF_EUNSUPPORTED,
@@ -63,9 +52,8 @@ int hf__stamp_format(char stamp[HF_STAMP_SIZE], const hf_claim *claim, hf__issue
     if (issue.wall_ms <= 0)
         return hf__fail(err, HF_EUNSUPPORTED,
                         "the grant has no stamp, because its token is from Holdfast 0.1; unlock it and lock again");
-    digest_hex(claim->name, claim->name_len, name);
-    digest_hex(&claim->id, sizeof claim->id,
-               id); /* the id itself would let a reader of the resource release the lock */
-    snprintf(stamp, HF_STAMP_SIZE, "hs1-%s-%019" PRId64 "-%013" PRId64 "-%.16s", name, fence, issue.wall_ms, id);
+    hf__hex_digest(name, claim->name, claim->name_len);
+    hf__hex_digest(id, &claim->id, sizeof claim->id); /* with the id itself, a reader could release the lock */
+    snprintf(stamp, HF_STAMP_SIZE, "hs1-%.32s-%019" PRId64 "-%013" PRId64 "-%.16s", name, fence, issue.wall_ms, id);
     return HF_OK;
 }

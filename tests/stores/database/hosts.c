@@ -421,8 +421,7 @@ static void a_changed_password_ends_no_lock(void **state)
 /* Editors add characters that the user cannot see. */
 static void invisible_characters_in_a_password_file_are_reported(void **state)
 {
-    static const char *const flaws[][3] = {
-        {"\xef\xbb\xbf", "", "byte-order mark"}, {"", " ", "space"}, {" ", "", "space"}};
+    static const char *const flaws[][3] = {{"", " ", "space"}, {" ", "", "space"}};
 
     (void)state;
     password_set("second");
@@ -433,7 +432,7 @@ static void invisible_characters_in_a_password_file_are_reported(void **state)
         assert_status_err(HF_EREFUSED, hf_open(&client, password_url(), DB_OPTIONS(), &err), &err);
         assert_non_null(strstr(err.text, flaws[i][2]));
     }
-    password_write("", "second", "");
+    password_write("\xef\xbb\xbf", "second", "\r\n");
     db_must_work(password_url(), "password");
 }
 

@@ -244,8 +244,8 @@ void hf__zk_contender_id(const hf__zk_contender *contender, hf_id *id)
     size_t      i;
 
     memset(id, 0, sizeof *id);
-    for (i = 0; i < 2 * sizeof id->bytes && hf__hex_value(*c, HF_HEX_LOWER) >= 0; c++) {
-        id->bytes[i / 2] = (unsigned char)(id->bytes[i / 2] << 4 | hf__hex_value(*c, HF_HEX_LOWER));
+    for (i = 0; i < 2 * sizeof id->bytes && strspn(c, HF_HEX_LOWER) > 0; c++) {
+        id->bytes[i / 2] = (unsigned char)(id->bytes[i / 2] << 4 | hf__hex_value(*c));
         i++;
         if (c[1] == '-' && i < 2 * sizeof id->bytes)
             c++;

@@ -109,23 +109,25 @@ static void a_password_file_that_was_deleted_or_emptied_loses_no_lock(void **sta
 
 static void a_refusal_points_out_stray_bytes_in_the_password_file(void **state)
 {
-    static const char *const files[][2] = {{"\xef\xbb\xbf"
-                                            "secret",
-                                            "byte-order mark"},
-                                           {"secret ", "ends with a space"}};
-    hf_client               *client;
-    hf_error                 err;
+    hf_client *client;
+    hf_error   err;
 
     (void)state;
     set_server_password("secret");
-    for (size_t i = 0; i < 2; i++) {
-        write_password_file(files[i][0]);
-        assert_int_equal(open_by_file(&client, &err), HF_EREFUSED);
-        if (strstr(err.text, files[i][1]) == NULL)
-            fail_msg("%s", err.text);
-        assert_null(strstr(err.text, "secret"));
-    }
-    write_password_file("secret");
+    write_password_file("secret ");
+    assert_int_equal(open_by_file(&client, &err), HF_EREFUSED);
+    if (strstr(err.text, "ends with a space") == NULL)
+        fail_msg("%s", err.text);
+    assert_null(strstr(err.text, "secret"));
+}
+
+static void a_password_file_may_have_a_byte_order_mark(void **state)
+{
+    hf_client *client;
+
+    (void)state;
+    set_server_password("secret");
+    write_password_file("\xef\xbb\xbfsecret\r\n");
     must_open_by_file(&client);
     must_close(client);
 }
@@ -136,6 +138,7 @@ int main(void)
         fixture_test(a_changed_password_in_the_file_loses_no_lock),
         fixture_test(a_password_file_that_was_deleted_or_emptied_loses_no_lock),
         fixture_test(a_refusal_points_out_stray_bytes_in_the_password_file),
+        fixture_test(a_password_file_may_have_a_byte_order_mark),
     };
 
     return cmocka_run_group_tests(tests, fixture_start, fixture_stop);

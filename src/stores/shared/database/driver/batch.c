@@ -88,7 +88,8 @@ static bool is_plain(const unsigned char *text, size_t len)
 static void put_text(hf__batch *batch, const unsigned char *text, size_t len)
 {
     for (size_t i = 0; i < len;) {
-        size_t n = hf__utf8_length(text + i, len - i);
+        long   code;
+        size_t n = hf__utf8_read(text + i, len - i, &code);
         if (n == 0 || (n > 1 && batch->ascii)) {
             put_hex(batch, (const unsigned char *)"?", 1);
             i += n > 0 ? n : 1;
