@@ -16,6 +16,8 @@ interface Renewal {
   entity: Data;
   row: Data;
   copy: Data;
+  /** The values of the copy, in the form of a snapshot. */
+  present: Data;
   /** The properties that the row has changed. An embedded value counts as one. */
   changed: Set<string>;
 }
@@ -84,34 +86,50 @@ async function readRows(em: EntityManager, fork: EntityManager, group: Group): P
 }
 
 function compare(em: EntityManager, fork: EntityManager, rows: Map<Data, Data>, entity: Data, isNamed: IsNamed) {
-  const [meta, comparator, copy] = [entities.metaOf(em, entity), em.getComparator(), entities.twinIn(fork, entity)];
+  const [meta, copy] = [entities.metaOf(em, entity), entities.twinIn(fork, entity)];
   const row = copy && rows.get(copy);
   if (!row) throw conflict(meta, 'its row is gone; call em.clear() before the lock if the work does not need it');
   const snapshot = em.getUnitOfWork().getOriginalEntityData(entity) as Data;
-  const present = comparator.prepareEntity(copy);
-  const differing = (values: Data) => Object.keys(comparator.diffEntities(meta.className, snapshot, values));
-  const keys = differing(present).filter((key) => key in row && (key in snapshot || present[key] !== null));
+  const present = em.getComparator().prepareEntity(copy);
+  const keys = differing(em, entity, present).filter((key) => key in row && (key in snapshot || present[key] !== null));
   const changed = new Set(keys.map((key) => rootOf(meta, key)));
+  const renewal = { entity, copy, row, present, changed };
   if (hasNewVersion(meta, entity, copy)) {
     if (!isNamed(entity)) throw conflict(meta, 'its row has a new version; to accept that, name it in refresh');
     changed.add(meta.versionProperty as string);
   }
-  for (const { name, kind } of meta.props) {
-    if (kind === '1:1' && name in row && hasNewPartner(fork, meta, entity, copy, name)) changed.add(name);
+  for (const property of meta.props.filter(({ kind, name }) => kind === '1:1' && name in row)) {
+    if (hasNewPartner(em, fork, renewal, property)) changed.add(property.name);
   }
-  const unsaved = changed.size > 0 ? differing(comparator.prepareEntity(entity)) : [];
+  const unsaved = changed.size > 0 ? unsavedOf(em, entity) : [];
   const lost = unsaved.map((key) => rootOf(meta, key)).find((name) => changed.has(name));
   if (lost) throw conflict(meta, `both it and its row have a new ${lost}; make that change under the lock`);
-  return { entity, copy, row, changed };
+  return renewal;
+}
+
+/** The properties in which the entity differs from its snapshot. */
+function unsavedOf(em: EntityManager, entity: Data): string[] {
+  return differing(em, entity, em.getComparator().prepareEntity(entity));
+}
+
+function differing(em: EntityManager, entity: Data, values: Data): string[] {
+  const snapshot = em.getUnitOfWork().getOriginalEntityData(entity) ?? {};
+  return Object.keys(em.getComparator().diffEntities(entities.metaOf(em, entity).className, snapshot, values));
 }
 
 /** MikroORM would change or delete the former partner of a one-to-one relation, so only a first one is no conflict. */
-function hasNewPartner(fork: EntityManager, meta: Meta, entity: Data, copy: Data, name: string): boolean {
-  const [former, present] = [entity, copy].map((each) => entities.targetOf(each[name]));
-  if (!former) return present !== undefined && !meta.properties[name]?.owner;
-  const isUnsaved = !entities.hasRow(fork, former) && entities.isInitialized(former);
-  if (isUnsaved || (present && entities.twinIn(fork, former) === present)) return false;
-  throw conflict(meta, `its row has another ${name}; load it under the lock`);
+function hasNewPartner(em: EntityManager, fork: EntityManager, renewal: Renewal, { name, mappedBy }: Property) {
+  const { entity, copy, changed } = renewal;
+  if (!mappedBy && !changed.has(name)) return false;
+  const [known, inRow] = [entity, copy].map((each) => entities.targetOf(each[name]));
+  if (known && inRow && entities.twinIn(fork, known) === inRow) return false;
+  // The inverse side has no snapshot, so only the partners can show that the program has made the change.
+  const isUnsaved = (partner?: Data) => partner && mappedBy && unsavedOf(em, partner).includes(mappedBy);
+  const isRivals = inRow !== undefined && !isUnsaved(entities.twinIn(em, inRow));
+  if (!known) return isRivals;
+  const isNew = !entities.hasRow(em, known) && entities.isInitialized(known);
+  if (isNew || (isUnsaved(known) && !isRivals)) return false;
+  throw conflict(entities.metaOf(em, entity), `its row has another ${name}; load it under the lock`);
 }
 
 /** A find by key would still return an entity that a soft delete has hidden. */
@@ -137,7 +155,7 @@ function conflict({ className }: Meta, finding: string): HoldfastError {
 }
 
 /** A relation that was loaded stays loaded, if it points to another row now. */
-async function apply(em: EntityManager, { entity, copy, row, changed }: Renewal): Promise<void> {
+async function apply(em: EntityManager, { entity, copy, row, present, changed }: Renewal): Promise<void> {
   const meta = entities.metaOf(em, entity);
   const isDue = (key: string) => changed.has(rootOf(meta, key)) || meta.properties[key]?.formula;
   const dueOf = (data: Data) => Object.fromEntries(Object.entries(data).filter(([key]) => isDue(key)));
@@ -152,10 +170,7 @@ async function apply(em: EntityManager, { entity, copy, row, changed }: Renewal)
     else entity[name] = copy[name];
   }
   entities.hydrate(em, entity, dueOf(row));
-  Object.assign(
-    em.getUnitOfWork().getOriginalEntityData(entity) as Data,
-    dueOf(em.getComparator().prepareEntity(copy)),
-  );
+  Object.assign(em.getUnitOfWork().getOriginalEntityData(entity) as Data, dueOf(present));
   const targets = loaded.map(({ name }) => entities.targetOf(entity[name]));
   for (const target of targets) if (target) await entities.load(em, target);
 }

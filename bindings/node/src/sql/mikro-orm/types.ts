@@ -51,7 +51,8 @@ export interface Property {
   kind: 'scalar' | 'embedded' | '1:1' | 'm:1' | '1:m' | 'm:n';
   /** For a column of an embedded value, it begins with the name of that value. */
   embedded?: string[];
-  owner?: boolean;
+  /** For the inverse side of a relation, the property of the side that has the column. */
+  mappedBy?: string;
   orderBy?: unknown;
   lazy?: boolean;
   formula?: unknown;

@@ -25,6 +25,17 @@ interface Entry {
   paid?: boolean;
 }
 
+interface Card {
+  id: string;
+  user: User | null;
+}
+
+interface User {
+  id: string;
+  card?: Card | null;
+  profile?: { user: User } | null;
+}
+
 interface Bill {
   region: string;
   id: string;
@@ -57,6 +68,26 @@ const Entry = new EntitySchema<Entry>({
     paid: { type: 'boolean', default: false },
   },
 });
+const Card = new EntitySchema<Card>({
+  name: 'Card',
+  properties: {
+    id: { type: 'string', primary: true },
+    user: { kind: '1:1', entity: 'User', inversedBy: 'card', nullable: true },
+  },
+});
+const User = new EntitySchema<User>({
+  name: 'User',
+  tableName: 'card_user',
+  properties: {
+    id: { type: 'string', primary: true },
+    card: { kind: '1:1', entity: 'Card', mappedBy: 'user', nullable: true },
+    profile: { kind: '1:1', entity: 'Profile', mappedBy: 'user', nullable: true, orphanRemoval: true },
+  },
+});
+const Profile = new EntitySchema<{ user: User }>({
+  name: 'Profile',
+  properties: { user: { kind: '1:1', entity: 'User', inversedBy: 'profile', primary: true } },
+});
 const Bill = new EntitySchema<Bill>({
   name: 'Bill',
   properties: {
@@ -71,6 +102,9 @@ const TABLES = [
   'wallet (id VARCHAR(64) PRIMARY KEY, balance INT, untracked INT, note TEXT, settings JSON, address_city TEXT, ' +
     'address_zip TEXT)',
   'entry (id VARCHAR(64) PRIMARY KEY, wallet_id VARCHAR(64), paid BOOLEAN DEFAULT FALSE)',
+  'card (id VARCHAR(64) PRIMARY KEY, user_id VARCHAR(64))',
+  'card_user (id VARCHAR(64) PRIMARY KEY)',
+  'profile (user_id VARCHAR(64) PRIMARY KEY)',
   'bill (region VARCHAR(8), id VARCHAR(64), amount INT, version INT DEFAULT 1, PRIMARY KEY (region, id))',
 ];
 
@@ -104,7 +138,7 @@ const LOCKS = {
 
 async function ormOf({ url, isMysql }: Target, options: Options = {}): Promise<MikroORM> {
   const { defineConfig } = await import(isMysql ? '@mikro-orm/mysql' : '@mikro-orm/postgresql');
-  const entities = [Wallet, Address, Entry, Bill];
+  const entities = [Wallet, Address, Entry, Card, User, Profile, Bill];
   return MikroORM.init(defineConfig({ clientUrl: url, ensureDatabase: false, entities, ...options }));
 }
 
@@ -147,7 +181,7 @@ for (const target of process.env.HF_QUICK ? targets.slice(0, 1) : targets) {
 
     after(async () => {
       await orm.close();
-      await query(target, 'DROP TABLE wallet, entry, bill');
+      await query(target, 'DROP TABLE wallet, entry, card, card_user, profile, bill');
     });
 
     test('the first transaction leaves its entities to the request, also through orm.em', async () => {
@@ -402,6 +436,73 @@ for (const target of process.env.HF_QUICK ? targets.slice(0, 1) : targets) {
     });
 
     if (!isFirst) return;
+
+    /** The first user has the card. Unless the card is loaded, the entity manager has only a reference to it. */
+    async function earlierCard(isLoaded: boolean) {
+      const [em, id, users] = [newRequest(), newName(), [newName(), newName()]];
+      await em.insertMany(User, users.map((user) => ({ id: user })));
+      await em.insert(Card, { id, user: users[0] });
+      if (isLoaded) await em.findOneOrFail(Card, id);
+      const [first, second] = [await em.findOneOrFail(User, users[0]), await em.findOneOrFail(User, users[1])];
+      return { em, card: em.getReference(Card, id), first, second };
+    }
+
+    type Cast = Awaited<ReturnType<typeof earlierCard>>;
+
+    /** Gives the user in the card's row after the change, which a transaction writes. */
+    async function userAfter(change: (cast: Cast) => unknown, isLoaded: boolean, call: Call): Promise<string> {
+      const cast = await earlierCard(isLoaded);
+      change(cast);
+      await call(cast.em, () => {});
+      const stored = await newRequest().findOne(Card, cast.card.id);
+      if (!stored) return 'no card';
+      return (['first', 'second'] as const).find((name) => cast[name].id === stored.user?.id) ?? 'neither';
+    }
+
+    const CHANGES: Record<string, (cast: Cast) => unknown> = {
+      'a switch': ({ card, second }) => (card.user = second),
+      'a switch from the inverse side': ({ card, second }) => (second.card = card),
+      'a new partner': ({ em, card }) => (card.user = em.create(User, { id: newName() })),
+      'a separation': ({ card }) => (card.user = null),
+      'a separation from the inverse side': ({ first }) => (first.card = null),
+      'a removal': ({ em, card }) => em.remove(card),
+    };
+
+    for (const isLoaded of [true, false]) {
+      describe(`a one-to-one relation whose owner is ${isLoaded ? 'loaded' : 'a reference'}`, () => {
+        for (const [name, change] of Object.entries(CHANGES)) {
+          test(`${name} that is unsaved is written as without a lock`, async () => {
+            const expected = await userAfter(change, isLoaded, (em, work) => em.transactional(async (tx) => work(tx)));
+            assert.equal(await userAfter(change, isLoaded, CALLS.lockIn), expected);
+          });
+        }
+
+        test("a rival's switch is a conflict", async () => {
+          const { em, card, second } = await earlierCard(isLoaded);
+          await newRequest().nativeUpdate(Card, card.id, { user: second.id });
+          await refused(CALLS.lockIn(em, never), 'HF_ETRANSACTION', /its row has another/);
+        });
+
+        test("a rival's first partner is seen, and is a conflict with an unsaved one", async () => {
+          for (const hasSwitched of [false, true]) {
+            const { em, card, second } = await earlierCard(isLoaded);
+            const id = await newRequest().insert(Card, { id: newName(), user: second.id });
+            if (hasSwitched) card.user = second;
+            const seen = CALLS.lockIn(em, () => second.card?.id);
+            if (hasSwitched) await refused(seen, 'HF_ETRANSACTION', /its row has another/);
+            else assert.equal(await seen, id);
+          }
+        });
+      });
+    }
+
+    test('an orphan that has the key of its former partner is removed', async () => {
+      const { em, first } = await earlierCard(true);
+      await em.persist(em.create(Profile, { user: first })).flush();
+      first.profile = null;
+      await CALLS.lockIn(em, () => assert.ok(!first.profile));
+      assert.equal(await newRequest().count(Profile, { user: first.id }), 0);
+    });
 
     test('a lock sends one statement for each class and each loaded collection', async (t) => {
       const em = newRequest();
