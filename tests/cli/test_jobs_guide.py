@@ -96,7 +96,7 @@ def test_a_skipped_call_is_late(shell):
 
 
 def test_since_and_tolerate_delay_the_alarm(shell):
-    Path(shell.sandbox.path("jobs.schedule")).write_text(recipe("A new job").replace("2026", "2021"))
+    Path(shell.sandbox.path("jobs.schedule")).write_text("STRICT=yes\n" + recipe("A new job").replace("2026", "2021"))
     assert [shell.at(when).is_late("nightly/stock") for when in ("03-11 04:50", "03-11 05:00")] == [False, True]
     shell.at("03-11 09:00").run("holdfast once --every '0 0/5 * * * ?' sync/feeds report")
     assert [shell.at(when).is_late("sync/feeds") for when in ("03-11 09:15", "03-11 09:20")] == [False, True]

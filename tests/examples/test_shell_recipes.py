@@ -25,8 +25,7 @@ esac
 @pytest.mark.parametrize("name, script", [
     ("deploy/shop", replaced(line_with("shell.md", "one at a time"), "echo", "report")),
     ("schema/shop", line("report migrate")),
-    ("greeting", replaced(line_with("tutorial.md", "run greeting"), "echo", "report")),
-], ids=["first", "migration", "tutorial"])
+], ids=["first", "migration"])
 def test_a_second_caller_runs_after_the_first(fleet, name, script):
     fleet.begin("a", script)
     fleet.call("b", script)

@@ -130,19 +130,29 @@ def check_bookings(database, port, table):
     assert database.value(f"SELECT count(*) FROM {table}") == 3
 
 
-@pytest.mark.parametrize("kind", ["postgresql", "mysql"])
-@pytest.mark.parametrize("page", PAGES)
-def test_a_hotel_goes_to_production(page, kind, environment, server, tmp_path):
+def follow(page, kind, environment, server, tmp_path, *other_changes):
     database = Database(server(kind))
     with harness.reserved_port() as port:
         changes = [*changes_for_mysql(page), FLASK] if kind == "mysql" else []
         changes += [("3306" if kind == "mysql" else "5432", "<database>"), ("8000", str(port)),
-                    ("<database>", str(database.address.port)), *SHORT_CUTS]
+                    ("<database>", str(database.address.port)), *SHORT_CUTS, *other_changes]
         table = "hotel_booking" if page == "django.md" else "booking"
         with Reader(tmp_path / "hotel", environment, port, changes) as reader:
             reader.follow(page, lambda: check_bookings(database, port, table))
             if page == "go.md":
                 reader.run("go mod vendor && go build")
+
+
+@pytest.mark.parametrize("kind", ["postgresql", "mysql"])
+@pytest.mark.parametrize("page", PAGES)
+def test_a_hotel_goes_to_production(page, kind, environment, server, tmp_path):
+    follow(page, kind, environment, server, tmp_path)
+
+
+def test_the_oldest_spring_boot_goes_to_production(environment, server, tmp_path):
+    parent = "spring-boot-starter-parent</artifactId><version>"
+    (shown,) = re.findall(rf"{parent}[^<]+", path_of("spring.md"))
+    follow("spring.md", "postgresql", environment, server, tmp_path, (shown, f"{parent}3.2.12"))
 
 
 def test_a_script_goes_to_production(environment, server, tmp_path):
