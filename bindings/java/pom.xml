@@ -41,6 +41,7 @@
       <plugin>
         <artifactId>maven-javadoc-plugin</artifactId><version>3.11.2</version>
         <configuration>
+          <excludePackageNames>holdfast.internal.*,holdfast.spring.internal.*</excludePackageNames>
           <doclint>all</doclint>
           <failOnWarnings>true</failOnWarnings>
           <quiet>true</quiet>

@@ -242,7 +242,7 @@ check_tidy() {
 check_layers() {
     scripts/lint/check-checks
     scripts/lint/check-layers
-    scripts/lint/check-java-seam
+    scripts/lint/check-java-layers
     scripts/lint/check-clean
 }
 

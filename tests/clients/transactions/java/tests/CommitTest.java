@@ -14,10 +14,10 @@ import com.zaxxer.hikari.HikariDataSource;
 import holdfast.Codec;
 import holdfast.JdbcTransactions;
 import holdfast.Option;
-import holdfast.SpringLockIn;
 import holdfast.SpringTransactions;
 import holdfast.Transaction;
 import holdfast.Transactions;
+import holdfast.internal.bridge.Bridge;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.ArrayList;
@@ -286,7 +286,7 @@ class CommitTest extends Bank {
         });
         for (Transactions<?> each : List.of(new JdbcTransactions(STORE, broken), of(new SpringJdbc(broken)))) {
             assertSame(cut, assertCode("HF_EINDOUBT", () -> each.run(id, this::pay)).getCause());
-            Option lock = SpringLockIn.first(List.of(id));
+            Option lock = Bridge.lockFirst(List.of(id));
             assertSame(cut, assertCode("HF_EINDOUBT", () -> each.run(List.of(), this::pay, lock)).getCause());
         }
     }

@@ -15,8 +15,8 @@ import holdfast.Jdbc;
 import holdfast.JdbcTransactions;
 import holdfast.Option;
 import holdfast.SpringGuards;
-import holdfast.SpringLockIn;
 import holdfast.SpringTransactions;
+import holdfast.internal.bridge.Bridge;
 import java.io.IOException;
 import java.sql.Connection;
 import java.sql.SQLException;
@@ -224,7 +224,7 @@ class OpenTransactionTest extends Bank {
         assumeFalse(SERVER.isPostgresql());
         DataSource druid = Pools.druid(SERVER);
         var walled = new SpringTransactions(new JdbcTransactionManager(druid), druid);
-        Option lock = SpringLockIn.first(List.of(id));
+        Option lock = Bridge.lockFirst(List.of(id));
         walled.run(List.of(), transaction -> pay(transaction.connection()), lock);
         assertCode("HF_ETRANSACTION", () -> walled.run(List.of(), transaction -> {
             transaction.connection().rollback();

@@ -11,7 +11,7 @@ import holdfast.Grant;
 import holdfast.Jdbc;
 import holdfast.JdbcTransactions;
 import holdfast.SpringGuards;
-import holdfast.SpringLockIn;
+import holdfast.internal.bridge.Bridge;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -73,7 +73,7 @@ class SchemaTest extends Bank {
         switch (form) {
             case "run" -> transactions.run(id, transaction -> text.run());
             case "once" -> transactions.once(List.of(), id, Codec.TEXT, transaction -> text.run());
-            case "lock first" -> transactions.run(List.of(), each -> text.run(), SpringLockIn.first(List.of(id)));
+            case "lock first" -> transactions.run(List.of(), each -> text.run(), Bridge.lockFirst(List.of(id)));
             case "join" -> new SpringJdbc(pool).inTransaction(() -> {
                 new SpringGuards(pool).join(STORE, id);
                 return text.run();

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: MIT
 package holdfast;
 
+import holdfast.internal.values.Encoding;
+import holdfast.internal.values.Results;
 import java.util.Objects;
 
 /**
@@ -16,16 +18,13 @@ import java.util.Objects;
  */
 public final class Codec<T> {
     /** Any bytes, but not null. It reads a result in JSON as its text in UTF-8. */
-    public static final Codec<byte[]> BYTES = new Codec<>(Results::ofBytes, Results::bytes);
+    public static final Codec<byte[]> BYTES = new Codec<>(new Encoding<>(Results::ofBytes, Results::bytes, false));
 
     /** Any text without a lone surrogate, or null. It also reads the strings of Python and Node. */
-    public static final Codec<String> TEXT = new Codec<>(Results::ofText, Results::text);
+    public static final Codec<String> TEXT = new Codec<>(new Encoding<>(Results::ofText, Results::text, false));
 
     /** The text of one JSON value, which Python and Node read as that value. It also reads bytes that are JSON. */
-    public static final Codec<String> JSON = new Codec<>(Results::ofJson, Results::json);
-
-    /** The results of {@link Store#once} and {@link Jdbc#onceIn}. */
-    static final Codec<String> TEXT_OR_JSON = new Codec<>(Results::ofText, Results::textOrJson);
+    public static final Codec<String> JSON = new Codec<>(new Encoding<>(Results::ofJson, Results::json, false));
 
     /**
      * A function that may throw, such as a method of a JSON library.
@@ -45,21 +44,10 @@ public final class Codec<T> {
         B apply(A value) throws Exception;
     }
 
-    /** A result as it is stored, and as the first caller gets it. */
-    record Encoded<T>(byte[] stored, T result) {}
+    final Encoding<T> encoding;
 
-    private final Conversion<T, byte[]> encoder;
-    private final Conversion<byte[], T> decoder;
-    private final boolean returnsCopy;
-
-    private Codec(Conversion<T, byte[]> encoder, Conversion<byte[], T> decoder) {
-        this(encoder, decoder, false);
-    }
-
-    private Codec(Conversion<T, byte[]> encoder, Conversion<byte[], T> decoder, boolean returnsCopy) {
-        this.encoder = encoder;
-        this.decoder = decoder;
-        this.returnsCopy = returnsCopy;
+    private Codec(Encoding<T> encoding) {
+        this.encoding = encoding;
     }
 
     /**
@@ -74,7 +62,8 @@ public final class Codec<T> {
     public static <T> Codec<T> json(Conversion<T, String> write, Conversion<String, T> read) {
         Objects.requireNonNull(write, "write");
         Objects.requireNonNull(read, "read");
-        return new Codec<>(value -> Results.ofJson(write.apply(value)), stored -> read.apply(Results.json(stored)));
+        return new Codec<>(new Encoding<>(
+                value -> Results.ofJson(write.apply(value)), stored -> read.apply(Results.json(stored)), false));
     }
 
     /**
@@ -87,29 +76,7 @@ public final class Codec<T> {
      * @return the codec, which any thread may use
      */
     public static <T> Codec<T> jsonCopy(Conversion<T, String> write, Conversion<String, T> read) {
-        Codec<T> exact = json(write, read);
-        return new Codec<>(exact.encoder, exact.decoder, true);
-    }
-
-    Encoded<T> encode(String key, T value) {
-        try {
-            byte[] stored = encoder.apply(value);
-            T copy = decoder.apply(stored);
-            if (returnsCopy) return new Encoded<>(stored, copy);
-            if (Objects.deepEquals(value, copy)) return new Encoded<>(stored, value);
-            throw new IllegalArgumentException(Difference.between(value, copy) + " would not come back equal; "
-                    + "define equals(), or use Codec.jsonCopy, which gives every caller the decoded copy");
-        } catch (Exception e) {
-            throw HoldfastException.of("HF_EINVALID", "cannot store the result of " + key + ": " + e.getMessage(), e);
-        }
-    }
-
-    T decode(String key, byte[] stored) {
-        try {
-            return decoder.apply(stored);
-        } catch (Exception e) {
-            String message = "the work of " + key + " is done, but its result is not available: " + e.getMessage();
-            throw HoldfastException.of("HF_RESULT_LOST", message, e);
-        }
+        Encoding<T> exact = json(write, read).encoding;
+        return new Codec<>(new Encoding<>(exact.encoder(), exact.decoder(), true));
     }
 }

@@ -1,15 +1,11 @@
 // SPDX-License-Identifier: MIT
 package holdfast;
 
-import static java.util.concurrent.CompletableFuture.completedFuture;
-
+import holdfast.internal.locks.GrantState;
 import java.sql.Connection;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicInteger;
 
 /**
  * A lock that is held. The grant belongs to no thread, so any thread may use and close it. Unless it has a fixed lease,
@@ -20,48 +16,15 @@ import java.util.concurrent.atomic.AtomicInteger;
  * somebody has removed the lock by force. A lost grant never becomes held again.
  */
 public final class Grant implements AutoCloseable {
-    /** How long the mark of finished work waits for a store that has failed to take it. */
-    private static final long MARK_PATIENCE = 30_000;
+    private final GrantState state;
 
-    private static final Reply CLOSED_BEFORE = Reply.failure("HF_NOT_OWNER", "the grant was closed before");
-    private static final Reply LOST_BEFORE = Reply.failure("HF_LOST", "the lock was lost before its release");
+    private Grant(GrantState state) {
+        this.state = state;
+    }
 
-    final Lease lease;
-    final List<String> names;
-    final Reply reply;
-    final Refresh refresh;
-    final Lease.Moment granted = Lease.Moment.now();
-    /** Whether a framework's open transaction has guarded it. A second guard would wait for that transaction. */
-    volatile boolean hasOpenGuard;
-    /** The connections of that transaction. */
-    volatile List<Connection> guardedConnections = List.of();
-    /** Whether a framework's transaction keeps it, also during the callbacks after its commit. */
-    volatile boolean endsWithTransaction;
-    /** Whether it was taken in a read-only transaction that is still open, and that sees only older values. */
-    volatile boolean hasOldSnapshot;
-
-    /** How often it was guarded. */
-    final AtomicInteger guards = new AtomicInteger();
-
-    /** Whether a guard has found it stale. */
-    volatile boolean wasRefused;
-    /** Null unless it was locked in a framework's transaction that has completed. */
-    volatile WriteWatch lateWrites;
-
-    volatile Runnable beforeUnguardedClose = () -> {};
-
-    private final Agent agent;
-    private final AtomicBoolean isClosed = new AtomicBoolean();
-    private volatile boolean isGuarded;
-    private volatile boolean isDowngraded;
-    private volatile Runnable onEnd = () -> {};
-
-    Grant(Agent agent, Lease lease, List<String> names, Reply reply, Refresh refresh) {
-        this.agent = agent;
-        this.lease = lease;
-        this.names = names;
-        this.reply = reply;
-        this.refresh = refresh;
+    static Grant of(GrantState state) {
+        if (state.face == null) state.face = new Grant(state);
+        return (Grant) state.face;
     }
 
     /**
@@ -72,7 +35,7 @@ public final class Grant implements AutoCloseable {
      * @return the time until the grant's deadline, or zero after a loss or a release
      */
     public Duration left() {
-        return Duration.ofMillis(lease.check());
+        return Duration.ofMillis(state.lease.check());
     }
 
     /**
@@ -82,7 +45,7 @@ public final class Grant implements AutoCloseable {
      * @return false after a loss or a release
      */
     public boolean isHeld() {
-        return lease.isHeld();
+        return state.isHeld();
     }
 
     /**
@@ -94,12 +57,12 @@ public final class Grant implements AutoCloseable {
      * @return a future that completes at a loss, on a thread of its own. After a release it never completes
      */
     public CompletableFuture<Void> lost() {
-        return lease.lost.thenRunAsync(() -> {}, task -> Daemons.start("holdfast-lost", task));
+        return state.lost();
     }
 
     /** {@return the number that rises with each exclusive grant of the first name, or 0 if there is none} */
     public long fence() {
-        return Long.parseLong(reply.text("fence"));
+        return Long.parseLong(state.reply.text("fence"));
     }
 
     /**
@@ -108,12 +71,12 @@ public final class Grant implements AutoCloseable {
      * @return the stamp of each name. The list is empty for readers and semaphores, and on a store without fences
      */
     public List<String> stamps() {
-        return isDowngraded ? List.of() : List.copyOf(reply.list("stamps"));
+        return state.stamps();
     }
 
     /** {@return the label of the period, such as "2026-03-29", for work with {@link Option#every}, or else null} */
     public String period() {
-        return reply.text("period");
+        return state.period();
     }
 
     /**
@@ -125,11 +88,7 @@ public final class Grant implements AutoCloseable {
      * @throws HoldfastException with another code if the store has failed. The old deadline then still holds
      */
     public void extend(Duration time) {
-        long millis = Option.millis(time);
-        if (millis <= 0) throw HoldfastException.of("HF_EINVALID", "a lease must last at least 100 ms, not " + time);
-        requireHeld();
-        agent.extend(lease, millis).join().requireOk("");
-        requireHeld();
+        state.extend(time);
     }
 
     /**
@@ -141,12 +100,7 @@ public final class Grant implements AutoCloseable {
      * @throws HoldfastException with {@code HF_EINVALID} if the grant is not from {@link Store#writeLock}
      */
     public void downgrade() {
-        requireHeld();
-        Reply outcome = agent.call(Map.of("op", "downgrade", "of", lease.id)).join();
-        if (outcome.is("HF_EINVALID")) outcome.requireOk("");
-        isDowngraded = true;
-        if (outcome.is("HF_LOST")) lease.end(true);
-        requireHeld();
+        state.downgrade();
     }
 
     /**
@@ -156,7 +110,7 @@ public final class Grant implements AutoCloseable {
      * @throws HoldfastException.Lost after a loss or a release
      */
     public void requireHeld() {
-        if (!isHeld()) throw HoldfastException.of("HF_LOST", String.join(", ", names) + " is no longer held");
+        state.requireHeld();
     }
 
     /**
@@ -191,39 +145,7 @@ public final class Grant implements AutoCloseable {
      * @throws HoldfastException with {@code HF_EUNSUPPORTED} if the grant has no {@linkplain #stamps stamps}
      */
     public void guard(Connection connection) {
-        guardDatabase(connection);
-        Framework.CURRENT.forgetReads(refresh);
-    }
-
-    void guardDatabase(Connection connection) {
-        isGuarded = false;
-        sendGuard(connection);
-        isGuarded = true;
-    }
-
-    void sendGuard(Connection connection) {
-        sendGuard(connection, Deadline.in(Database.WAIT));
-    }
-
-    void sendGuard(Connection connection, Deadline deadline) {
-        requireStamps();
-        try {
-            Jdbc.guard(connection, stamps(), deadline, new TakeOver(tally(), names));
-        } catch (HoldfastException.Stale e) {
-            wasRefused = true;
-            throw e;
-        }
-        guards.incrementAndGet();
-    }
-
-    Tally tally() {
-        return agent.tally;
-    }
-
-    void requireStamps() {
-        if (stamps().isEmpty()) {
-            throw HoldfastException.of("HF_EUNSUPPORTED", "only an exclusive grant with a fence can be guarded");
-        }
+        state.guard(connection);
     }
 
     /**
@@ -235,53 +157,6 @@ public final class Grant implements AutoCloseable {
      */
     @Override
     public void close() {
-        if (!isGuarded && !isClosed.get()) beforeUnguardedClose.run();
-        Reply outcome = end(null);
-        if (outcome.is("HF_LOST") && !isGuarded) outcome.requireOk("");
-    }
-
-    Reply makeFirm() {
-        return agent.keep(lease);
-    }
-
-    /** Makes the client renew a fixed lease, or stop doing so. */
-    void setRenewal(boolean isNeeded) {
-        lease.needsRenewal = isNeeded;
-        if (isNeeded) agent.tickNow();
-    }
-
-    void onEnd(Runnable action) {
-        onEnd = action;
-    }
-
-    /** Frees the name of a lost grant that may never be closed. A later close still reports the loss. */
-    CompletableFuture<Reply> abandon() {
-        onEnd.run();
-        return agent.release(lease);
-    }
-
-    /** Releases the grant, and marks its work done if the result, in hexadecimal, is not null. */
-    Reply end(String result) {
-        return endAsync(result).join();
-    }
-
-    /** Like {@link #end}, but does not wait for the store. */
-    CompletableFuture<Reply> endAsync(String result) {
-        return release(result == null ? Map.of() : Map.of("result", result));
-    }
-
-    /** Marks the work done, and waits out a short outage of the store, after which the work would run again. */
-    Reply complete(String result) {
-        return release(Map.of("result", result, "wait", MARK_PATIENCE)).join();
-    }
-
-    /** The work of a lost grant may have been cut short, so it is never marked done. */
-    private CompletableFuture<Reply> release(Map<String, Object> members) {
-        if (isClosed.getAndSet(true)) return completedFuture(CLOSED_BEFORE);
-        onEnd.run();
-        if (!endsWithTransaction && reply.has("stamps")) PlainReleases.add(names);
-        if (isHeld()) return agent.release(lease, members);
-        agent.release(lease);
-        return completedFuture(LOST_BEFORE);
+        state.close();
     }
 }

@@ -3,7 +3,6 @@ package holdfast;
 
 import java.time.Duration;
 import java.time.Instant;
-import java.util.Locale;
 
 /**
  * One holder of a name, as the store saw it a moment ago. A text that the store does not know is empty, and such a
@@ -40,20 +39,5 @@ public record Holder(
         SHARED,
         /** Permits of a semaphore. */
         COUNTED
-    }
-
-    static Holder of(Reply entry) {
-        String fence = entry.text("fence");
-        return new Holder(
-                Mode.valueOf(entry.text("mode").toUpperCase(Locale.ROOT)),
-                entry.text("host"),
-                entry.text("program"),
-                entry.number("pid"),
-                entry.text("note"),
-                Instant.ofEpochMilli(entry.number("since")),
-                Duration.ofMillis(entry.number("left")),
-                entry.number("weight"),
-                fence.isEmpty() ? 0 : Long.parseLong(fence),
-                entry.text("claim"));
     }
 }

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: MIT
 package holdfast;
 
+import holdfast.internal.base.Causes;
+import holdfast.internal.base.Note;
+
 /**
  * An outcome or a failure that Holdfast reports. {@link #code} tells which one it is. The four codes that most programs
  * handle have subclasses: {@code HF_BUSY} is a {@link Busy}, {@code HF_LOST} is a {@link Lost}, {@code HF_STALE} is a
@@ -125,12 +128,6 @@ public class HoldfastException extends RuntimeException {
     /** The name of the outcome. */
     private final String code;
 
-    /** What a caller has added to the message, or null. */
-    String note;
-
-    /** Whether the metrics have it as the outcome of a transaction. */
-    transient boolean isCounted;
-
     private HoldfastException(String code, String message) {
         super(message);
         this.code = code;
@@ -138,10 +135,20 @@ public class HoldfastException extends RuntimeException {
 
     @Override
     public String getMessage() {
-        return note == null ? super.getMessage() : super.getMessage() + "; " + note;
+        for (Throwable each : getSuppressed()) {
+            if (each instanceof Note) return super.getMessage() + "; " + each.getMessage();
+        }
+        return super.getMessage();
     }
 
-    static HoldfastException of(String code, String message) {
+    /**
+     * Like {@link #of(String, String, Throwable)}, without a cause.
+     *
+     * @param code such as {@code HF_ETRANSACTION}
+     * @param message what has happened, and what to do
+     * @return the exception, for the caller to throw
+     */
+    public static HoldfastException of(String code, String message) {
         return switch (code) {
             case HF_BUSY -> new Busy(code, message);
             case HF_LOST -> new Lost(code, message);
@@ -171,14 +178,8 @@ public class HoldfastException extends RuntimeException {
      * @return true if it or one of its causes has the code {@link #HF_EINDOUBT}
      */
     public static boolean isInDoubt(Throwable error) {
-        return SqlErrors.withCauses(error)
+        return Causes.of(error)
                 .anyMatch(cause -> cause instanceof HoldfastException own && own.code.equals(HF_EINDOUBT));
-    }
-
-    /** Reports an interrupt from a call that declares no InterruptedException. The thread stays interrupted. */
-    static HoldfastException interrupted(String wait, InterruptedException cause) {
-        Thread.currentThread().interrupt();
-        return of("HF_CANCELLED", wait + " was interrupted", cause);
     }
 
     /** {@return the name of the outcome, such as {@link #HF_MISMATCH} or {@link #HF_EUNREACHABLE}} */

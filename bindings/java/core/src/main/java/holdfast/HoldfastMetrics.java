@@ -1,7 +1,18 @@
 // SPDX-License-Identifier: MIT
 package holdfast;
 
+import static java.util.stream.Collectors.groupingBy;
+import static java.util.stream.Collectors.toList;
+
+import holdfast.internal.agent.AgentWatch;
+import holdfast.internal.counts.Histogram;
+import holdfast.internal.counts.Tally;
+import holdfast.internal.metrics.Families;
+import holdfast.internal.metrics.Families.Series;
 import java.math.BigDecimal;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -47,8 +58,41 @@ public final class HoldfastMetrics {
      */
     public record Sample(String name, Map<String, String> labels, double value) {}
 
-    HoldfastMetrics(List<Family> families) {
-        this.families = List.copyOf(families);
+    /** Asks the agents, and reads all values. */
+    HoldfastMetrics(Tally tally, Collection<AgentWatch> agents) {
+        AgentWatch.refresh(agents);
+        Map<String, List<Series>> byName = new Families(tally, agents)
+                .series.stream().collect(groupingBy(Series::name, LinkedHashMap::new, toList()));
+        List<Family> all = new ArrayList<>();
+        byName.values().forEach(members -> all.add(familyOf(members)));
+        for (Families.Times times : Families.HISTOGRAMS) {
+            List<Sample> samples = samplesOf(times.name(), times.histogram().apply(tally));
+            all.add(new Family(times.name(), times.help(), Type.HISTOGRAM, samples));
+        }
+        families = List.copyOf(all);
+    }
+
+    private static Family familyOf(List<Series> members) {
+        Series first = members.get(0);
+        String name = first.isCounter() ? first.name() + "_total" : first.name();
+        List<Sample> samples = members.stream()
+                .map(each -> new Sample(name, each.labels(), each.value().getAsDouble()))
+                .toList();
+        return new Family(first.name(), first.help(), first.isCounter() ? Type.COUNTER : Type.GAUGE, samples);
+    }
+
+    private static List<Sample> samplesOf(String name, Histogram times) {
+        List<Sample> samples = new ArrayList<>();
+        long count = 0;
+        for (int bucket = 0; bucket <= Histogram.BOUNDS; bucket++) {
+            count += times.count(bucket);
+            String seconds = BigDecimal.valueOf(Histogram.bound(bucket), 6).toPlainString();
+            samples.add(
+                    new Sample(name + "_bucket", Map.of("le", bucket < Histogram.BOUNDS ? seconds : "+Inf"), count));
+        }
+        samples.add(new Sample(name + "_count", Map.of(), count));
+        samples.add(new Sample(name + "_sum", Map.of(), times.seconds()));
+        return List.copyOf(samples);
     }
 
     /**
@@ -58,7 +102,7 @@ public final class HoldfastMetrics {
      * @return the sum of all stores, including closed ones, and of the work that has had no store
      */
     public static HoldfastMetrics ofProcess() {
-        return new Families(Tally.PROCESS, AgentWatch.OF_PROCESS).read();
+        return new HoldfastMetrics(Tally.PROCESS, AgentWatch.OF_PROCESS);
     }
 
     /** {@return all metrics} */

@@ -1,15 +1,13 @@
 // SPDX-License-Identifier: MIT
 package holdfast;
 
+import holdfast.internal.guards.LockIn;
+import holdfast.internal.guards.OnceIn;
+import holdfast.internal.values.Encoding;
 import java.sql.Connection;
-import java.sql.SQLException;
 import java.util.Arrays;
 import java.util.Collection;
-import java.util.List;
-import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * Locks, and does work once, inside an open transaction on PostgreSQL, MySQL or MariaDB. Neither needs a store.
@@ -17,10 +15,6 @@ import java.util.concurrent.ConcurrentHashMap;
  * {@link JdbcTransactions} is safer for work that is done once, because it also checks the commit.
  */
 public final class Jdbc {
-    static final String LOCK_FIRST = "; take all locks before the transaction's first read, as @TransactionLock or "
-            + "@Locked on the method that begins it does, or run this one transaction at READ COMMITTED";
-
-    private static final Map<Connection, Thread> USERS = new ConcurrentHashMap<>();
 
     /**
      * Work that is done once, in the caller's transaction.
@@ -86,7 +80,7 @@ public final class Jdbc {
      *     with {@code HF_WOULD_DEADLOCK} if a transaction that Spring has suspended on this thread holds a name
      */
     public static void lockIn(Connection connection, Collection<String> names, Option... options) {
-        LockIn.of(names, options).around(connection, null);
+        LockIn.of(names, Option.collect(options)).around(connection, null);
     }
 
     /**
@@ -109,58 +103,7 @@ public final class Jdbc {
      */
     public static <T, E extends Exception> T lockIn(
             Connection connection, Collection<String> names, LockedWork<T, E> work, Option... options) throws E {
-        return LockIn.of(names, options).around(connection, Objects.requireNonNull(work, "work"));
-    }
-
-    static void guard(Connection connection, List<String> stamps, Deadline deadline, TakeOver takeOver) {
-        try {
-            Database database = Database.single(connection);
-            takeOver.watch(database, () -> guardEach(database, stamps, deadline, takeOver));
-        } catch (HoldfastException.Stale | HoldfastException.Busy e) {
-            Refusals.count(takeOver.tally(), e);
-            throw e;
-        } catch (HoldfastException.Retry e) {
-            throw explainSnapshot(e);
-        }
-        LockedRows rows = LockedRows.of(connection);
-        if (rows != null) rows.addGuard(stamps);
-    }
-
-    /** Adds the remedy to a conflict that stems from an old snapshot. */
-    static HoldfastException explainSnapshot(HoldfastException.Retry conflict) {
-        if (!(conflict.getCause() instanceof SQLException cause) || !isOldSnapshot(cause)) return conflict;
-        String problem = ". The transaction's snapshot hides an earlier holder's commit";
-        return HoldfastException.of("HF_RETRY", conflict.getMessage() + problem + LOCK_FIRST, cause);
-    }
-
-    /** These are the guard's own refusal, MariaDB's and PostgreSQL's. A deadlock has other numbers. */
-    private static boolean isOldSnapshot(SQLException error) {
-        return SqlErrors.numberOf(error).matches("31008|1020|40001");
-    }
-
-    /** Without a savepoint, PostgreSQL would answer a commit after a refusal with a silent rollback. */
-    private static void guardEach(Database database, List<String> stamps, Deadline deadline, TakeOver takeOver) {
-        for (String stamp : stamps.stream().sorted().toList()) {
-            if (database.isMysql) {
-                guardOnMysql(database, stamp, deadline.rest(), takeOver);
-            } else if (Shards.wraps(database.connection)) {
-                Shards.guardOnPostgresql(database, stamp, deadline.rest());
-            } else {
-                Savepoint.around(
-                        database, "SELECT holdfast_join(?, ?)", sql -> database.execute(sql, stamp, deadline.rest()));
-            }
-        }
-    }
-
-    /** A stamp needs no escaping. */
-    private static void guardOnMysql(Database database, String stamp, long wait, TakeOver takeOver) {
-        try {
-            database.send("CALL holdfast_join('" + stamp + "', " + wait + ")");
-        } catch (HoldfastException.Busy e) {
-            LockedRows rows = TakeOver.isAskedFor(e) ? LockedRows.of(database.connection) : null;
-            if (rows != null) takeOver.lookAtEnd(rows, List.of(stamp));
-            throw e;
-        }
+        return LockIn.of(names, Option.collect(options)).around(connection, Objects.requireNonNull(work, "work")::run);
     }
 
     /**
@@ -188,29 +131,6 @@ public final class Jdbc {
      */
     public static <E extends Exception> String onceIn(
             Connection connection, String key, Work<E> work, Option... options) throws E {
-        return onceIn(connection, key, Codec.TEXT_OR_JSON, work::run, options);
-    }
-
-    static <T, E extends Exception> T onceIn(
-            Connection connection, String key, Codec<T> codec, LockedWork<T, E> work, Option... options) throws E {
-        Map<String, Object> terms = Option.collect(options);
-        if (!Set.of(Option.REQUEST, "keep", "wait").containsAll(terms.keySet())) {
-            throw HoldfastException.of("HF_EINVALID", "onceIn has only the options request, keep and waitAtMost");
-        }
-        OnceIn once = new OnceIn(Database.single(connection), Mark.of(key, terms), Database.waitOf(terms));
-        Framework.CURRENT.beforeOnce(key);
-        Thread user = USERS.putIfAbsent(connection, Thread.currentThread());
-        if (user != null && user != Thread.currentThread()) {
-            throw HoldfastException.of("HF_ETRANSACTION", "another thread is in onceIn on this connection");
-        }
-        try {
-            return once.run(codec, work);
-        } finally {
-            if (user == null) USERS.remove(connection);
-        }
-    }
-
-    static boolean isInOnceIn() {
-        return USERS.containsValue(Thread.currentThread());
+        return OnceIn.call(connection, key, Encoding.TEXT_OR_JSON, work::run, Option.collect(options));
     }
 }

@@ -1,9 +1,14 @@
 // SPDX-License-Identifier: MIT
 package holdfast;
 
+import holdfast.internal.jdbc.Database;
+import holdfast.internal.transactions.Attempt;
+import holdfast.internal.transactions.Calls;
+import holdfast.internal.transactions.JdbcTransaction;
+import holdfast.internal.transactions.Locks;
+import holdfast.internal.transactions.OwnedTransaction;
 import java.sql.Connection;
 import java.util.Objects;
-import java.util.function.Function;
 import javax.sql.DataSource;
 
 /**
@@ -24,7 +29,7 @@ public final class JdbcTransactions extends Transactions<Transaction> {
      * @param dataSource the database of the work
      */
     public JdbcTransactions(Store store, DataSource dataSource) {
-        this(Objects.requireNonNull(store, "store"), dataSource, null);
+        this(callsOf(Objects.requireNonNull(store, "store"), dataSource), null);
     }
 
     /**
@@ -33,11 +38,11 @@ public final class JdbcTransactions extends Transactions<Transaction> {
      * @param dataSource the database of the work
      */
     public JdbcTransactions(DataSource dataSource) {
-        this(null, dataSource, null);
+        this(callsOf(null, dataSource), null);
     }
 
-    private JdbcTransactions(Store store, DataSource dataSource, Integer isolation) {
-        super(store, dataSource);
+    private JdbcTransactions(Calls calls, Integer isolation) {
+        super(calls);
         this.isolation = isolation;
     }
 
@@ -48,16 +53,21 @@ public final class JdbcTransactions extends Transactions<Transaction> {
      * @return a copy whose transactions have this level
      */
     public JdbcTransactions withIsolation(int level) {
-        return new JdbcTransactions(store, dataSource, level);
+        return new JdbcTransactions(calls, level);
     }
 
     @Override
-    Function<Locks, Transaction> startCall() {
+    Attempt.Begin startCall() {
         return this::begin;
     }
 
-    private Transaction begin(Locks locks) {
-        JdbcTransaction transaction = new JdbcTransaction(locks, Database.call(dataSource::getConnection));
+    @Override
+    Transaction faceOf(OwnedTransaction transaction) {
+        return new Transaction(transaction);
+    }
+
+    private OwnedTransaction begin(Locks locks) {
+        JdbcTransaction transaction = new JdbcTransaction(locks, Database.call(calls.dataSource()::getConnection));
         transaction.begin(isolation);
         return transaction;
     }

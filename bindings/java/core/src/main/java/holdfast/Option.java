@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: MIT
 package holdfast;
 
+import holdfast.internal.values.Mark;
+import holdfast.internal.values.Names;
+import holdfast.internal.values.Options;
+import holdfast.internal.values.Refresh;
 import java.time.Duration;
 import java.time.ZoneId;
 import java.time.ZoneOffset;
@@ -9,7 +13,6 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
-import java.util.concurrent.TimeUnit;
 import javax.sql.DataSource;
 
 /**
@@ -21,43 +24,12 @@ import javax.sql.DataSource;
  * {@code HF_EINVALID}. If an option is given twice, the later one counts. Times are rounded up to a millisecond.
  */
 public final class Option {
-    /** The member that makes a lease firm. The agent never sees it, and gets the request "keep" instead. */
-    static final String FIRM = "firmLease";
 
-    /** The member that makes a store lazy. The store takes it out of hello, and the agent refuses it elsewhere. */
-    static final String LAZY = "lazy";
+    private final Map.Entry<String, Object> member;
 
-    /** The member that refuses a local store. It is taken out of hello too. */
-    static final String REQUIRE_SHARED = "requireShared";
-
-    /** The member with the moment whose period a postponed call belongs to. The agent gets it as "age". */
-    static final String CALLED = "called";
-    /** The member with the names of the transaction locks that a call of {@link Transactions} takes first. */
-    static final String LOCK_IN = "lockIn";
-    /** The member with which a call of {@link Transactions} that has no key sends no guard. */
-    static final String UNGUARDED = "unguarded";
-    /** The member with which a call of {@link SpringTransactions} on MySQL runs at READ COMMITTED. */
-    static final String LOCKS_AGAIN = "locksAgain";
-
-    /** The member with the SHA-256 of a payload, in hexadecimal. */
-    static final String REQUEST = "request_sha256";
-
-    static final String POOL = "takeOverThrough";
-    /** The member with a {@link Refresh}. The agent never sees it. */
-    static final String REFRESH = "refresh";
-
-    private final String name;
-    private final Object value;
-
-    Option(String name, Object value) {
-        this.name = name;
-        this.value = value instanceof Duration time ? millis(time) : Objects.requireNonNull(value, name);
-    }
-
-    /** Rounds up, because 0 stands for the default. */
-    static long millis(Duration time) {
-        long nanos = Math.max(TimeUnit.NANOSECONDS.convert(time), -Long.MAX_VALUE);
-        return -Math.floorDiv(-nanos, 1_000_000);
+    private Option(String name, Object value) {
+        member = Map.entry(
+                name, value instanceof Duration time ? Options.millis(time) : Objects.requireNonNull(value, name));
     }
 
     static Map<String, Object> collect(Option... options) {
@@ -67,9 +39,7 @@ public final class Option {
     }
 
     void addTo(Map<String, Object> members) {
-        if (name.equals("lease")) members.remove(FIRM);
-        if (name.equals(FIRM)) members.put("lease", value);
-        members.put(name, value);
+        Options.add(members, member);
     }
 
     /**
@@ -98,7 +68,7 @@ public final class Option {
      * @return an option for {@link Store#open(String, Option...)}
      */
     public static Option lazy() {
-        return new Option(LAZY, true);
+        return new Option(Options.LAZY, true);
     }
 
     /**
@@ -109,7 +79,7 @@ public final class Option {
      * @return an option for {@link Store#open(String, Option...)}
      */
     public static Option requireShared() {
-        return new Option(REQUIRE_SHARED, true);
+        return new Option(Options.REQUIRE_SHARED, true);
     }
 
     /**
@@ -121,7 +91,7 @@ public final class Option {
      * @return an option for any call that waits
      */
     public static Option waitAtMost(Duration time) {
-        return new Option("wait", Math.max(millis(time), 0));
+        return new Option("wait", Math.max(Options.millis(time), 0));
     }
 
     /**
@@ -139,7 +109,7 @@ public final class Option {
      * @return an option for {@link Jdbc#lockIn}
      */
     public static Option takeOverThrough(DataSource pool) {
-        return new Option(POOL, pool);
+        return new Option(Options.POOL, pool);
     }
 
     /**
@@ -172,7 +142,7 @@ public final class Option {
      * @return an option for an exclusive lock, for {@link Transactions} and for {@link Jdbc#lockIn}
      */
     public static Option refresh(Class<?>... classes) {
-        return new Option(REFRESH, new Refresh(Set.copyOf(Arrays.asList(classes))));
+        return new Option(Options.REFRESH, new Refresh(Set.copyOf(Arrays.asList(classes))));
     }
 
     /**
@@ -204,7 +174,7 @@ public final class Option {
      * @return an option for a lock
      */
     public static Option firmLease(Duration time) {
-        return new Option(FIRM, time);
+        return new Option(Options.FIRM, time);
     }
 
     /**
@@ -300,7 +270,7 @@ public final class Option {
      * @return an option for work that is done once
      */
     public static Option request(byte[] body) {
-        return new Option(REQUEST, Mark.sha256(body));
+        return new Option(Options.REQUEST, Mark.sha256(body));
     }
 
     /**

@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: MIT
 package holdfast;
 
+import holdfast.internal.base.Interrupts;
+import holdfast.internal.locks.CountedAcquire;
+import holdfast.internal.locks.StoreClient;
+import holdfast.internal.values.Options;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -16,18 +20,17 @@ import java.util.concurrent.TimeUnit;
  * the name has given another limit. To learn of a loss while you work, use {@link Store#semaphore} instead.
  */
 public final class Permits {
-    private final Store store;
-    private final HeldPermits held;
+    private final StoreClient store;
     private final String name;
     private final int limit;
     private final Map<String, Object> options;
 
-    Permits(Store store, HeldPermits held, String name, int limit, Map<String, Object> options) {
+    Permits(StoreClient store, String name, int limit, Map<String, Object> options) {
         if (options.containsKey("weight")) {
             throw HoldfastException.of("HF_EINVALID", "asSemaphore has no option weight; call acquire(permits)");
         }
         this.store = store;
-        this.held = held;
+
         this.name = name;
         this.limit = limit;
         this.options = options;
@@ -124,14 +127,14 @@ public final class Permits {
      * @throws InterruptedException if the thread is interrupted. It has acquired nothing then
      */
     public boolean tryAcquire(int permits, Duration waitTime) throws InterruptedException {
-        return tryAcquire(permits, Option.millis(waitTime), TimeUnit.MILLISECONDS);
+        return tryAcquire(permits, Options.millis(waitTime), TimeUnit.MILLISECONDS);
     }
 
     private void take(int permits, Map<String, Object> request) throws InterruptedException {
         if (permits < 1) throw HoldfastException.of("HF_EINVALID", "a call needs at least 1 permit, not " + permits);
         request.put("limit", limit);
         request.put("weight", permits);
-        held.add(name, permits, store.acquire("semaphore", List.of(name), request));
+        store.heldPermits.add(name, permits, store.acquire("semaphore", List.of(name), request));
     }
 
     /** Like {@link #release(int)}, for one permit. */
@@ -147,7 +150,7 @@ public final class Permits {
      * @throws HoldfastException.Lost if the permits were lost before, so that the limit may have been exceeded
      */
     public void release(int permits) {
-        held.remove(name, permits).close();
+        store.heldPermits.remove(name, permits).close();
     }
 
     /** {@return how many permits were free a moment ago, according to the store} */

@@ -4,6 +4,17 @@ package holdfast;
 import static org.springframework.transaction.support.TransactionSynchronizationManager.getSynchronizations;
 import static org.springframework.transaction.support.TransactionSynchronizationManager.registerSynchronization;
 
+import holdfast.internal.base.Libraries;
+import holdfast.internal.counts.Refusals;
+import holdfast.internal.locks.GrantState;
+import holdfast.internal.locks.StoreClient;
+import holdfast.internal.spring.locks.SpringRivals;
+import holdfast.internal.spring.thread.SpringConnections;
+import holdfast.internal.spring.thread.SpringThread;
+import holdfast.internal.spring.transactions.SpringOnce;
+import holdfast.internal.values.Cancellation;
+import holdfast.internal.values.Encoding;
+import holdfast.internal.values.Options;
 import java.sql.Connection;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -12,7 +23,6 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.atomic.AtomicBoolean;
 import javax.sql.DataSource;
 import org.hibernate.Session;
 import org.springframework.orm.jpa.EntityManagerHolder;
@@ -69,7 +79,7 @@ public final class SpringGuards {
      * @param options {@link Option#waitAtMost}, by default 10 s, and {@link Option#refresh}
      */
     public void lockIn(Collection<String> names, Option... options) {
-        Jdbc.lockIn(connection(), names, options);
+        Jdbc.lockIn(SpringConnections.require(dataSource), names, options);
     }
 
     /**
@@ -97,16 +107,16 @@ public final class SpringGuards {
      */
     public void join(Store store, Collection<String> names, Option... options) {
         Map<String, Object> request = Option.collect(options);
-        if (!Set.of(Option.REFRESH).containsAll(request.keySet())) {
+        if (!Set.of(Options.REFRESH).containsAll(request.keySet())) {
             throw HoldfastException.of("HF_EINVALID", "join has only the option refresh");
         }
         Option.waitAtMost(Duration.ofSeconds(10)).addTo(request);
-        Connection connection = connection();
-        SpringConnections.keepingRoutes(() -> lockAndGuard(store, connection, names, request));
+        Connection connection = SpringConnections.require(dataSource);
+        SpringConnections.keepingRoutes(() -> lockAndGuard(store.client, connection, names, request));
     }
 
     private void lockAndGuard(
-            Store store, Connection connection, Collection<String> names, Map<String, Object> request) {
+            StoreClient store, Connection connection, Collection<String> names, Map<String, Object> request) {
         List<String> missing = new ArrayList<>(names);
         for (Joined joined : joined()) {
             // A rollback to a savepoint may have undone the earlier guard.
@@ -116,13 +126,13 @@ public final class SpringGuards {
         if (Libraries.HAS_HIBERNATE && !Libraries.HAS_RECENT_HIBERNATE) OlderHibernate.requireNoEntities();
         Runnable requireNoRival = SpringRivals.watch(store, missing, request);
         try {
-            Grant grant = Refusals.during(Tally.of(store), () -> store.acquire("mutex", missing, request));
+            GrantState grant = Refusals.during(store.tally, () -> store.acquire("mutex", missing, request));
             store.holds().bind(grant);
             registerSynchronization(new Joined(missing, grant));
             requireNoRival.run();
             grant.guard(connection);
         } catch (InterruptedException e) {
-            throw HoldfastException.interrupted("the wait for " + missing, e);
+            throw Cancellation.of("the wait for " + missing, e);
         }
     }
 
@@ -140,37 +150,7 @@ public final class SpringGuards {
      * @throws E if the work throws it
      */
     public <E extends Exception> String onceIn(String key, Jdbc.Work<E> work, Option... options) throws E {
-        return onceIn(key, Codec.TEXT_OR_JSON, work::run, options);
-    }
-
-    <T, E extends Exception> T onceIn(String key, Codec<T> codec, Jdbc.LockedWork<T, E> work, Option... options)
-            throws E {
-        Connection connection = connection();
-        AtomicBoolean hasBegun = new AtomicBoolean();
-        registerSynchronization(new TooLate());
-        Runnable watchRoute = RouteWatch.beforeGuard(dataSource, connection);
-        Jdbc.LockedWork<T, E> watched = () -> {
-            hasBegun.set(true);
-            watchRoute.run();
-            return work.run();
-        };
-        try {
-            return Jdbc.onceIn(connection, key, codec, watched, options);
-        } catch (Throwable error) {
-            if (hasBegun.get()) SpringThread.forbidCommit(key, error);
-            throw error;
-        } finally {
-            if (!hasBegun.get()) watchRoute.run();
-        }
-    }
-
-    private Connection connection() {
-        Connection connection = SpringConnections.of(dataSource);
-        if (connection != null) return connection;
-        throw HoldfastException.of(
-                "HF_ETRANSACTION",
-                "no transaction is open on this data source; call this inside a "
-                        + "@Transactional method, and that method from another bean");
+        return SpringOnce.run(dataSource, key, Encoding.TEXT_OR_JSON, work::run, Option.collect(options));
     }
 
     private static List<Joined> joined() {
@@ -180,27 +160,11 @@ public final class SpringGuards {
                 .toList();
     }
 
-    private record Joined(List<String> names, Grant grant) implements TransactionSynchronization {
+    private record Joined(List<String> names, GrantState grant) implements TransactionSynchronization {
         @Override
         public void afterCompletion(int status) {
             grant.endsWithTransaction = true; // so that it counts as no plain release
             grant.end(null);
-        }
-    }
-
-    /** Reports a call from afterCommit(), which nothing tells from one in the transaction any sooner. */
-    private static final class TooLate implements TransactionSynchronization {
-        private boolean inTime;
-
-        @Override
-        public void beforeCompletion() {
-            inTime = true;
-        }
-
-        /** Spring logs this exception. */
-        @Override
-        public void afterCompletion(int status) {
-            if (!inTime) throw HoldfastException.of("HF_ETRANSACTION", "onceIn ran after the commit; use REQUIRES_NEW");
         }
     }
 

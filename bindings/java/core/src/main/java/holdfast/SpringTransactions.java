@@ -1,8 +1,13 @@
 // SPDX-License-Identifier: MIT
 package holdfast;
 
+import holdfast.internal.spring.sessions.EarlierEntities;
+import holdfast.internal.spring.transactions.ManagerTransaction;
+import holdfast.internal.transactions.Attempt;
+import holdfast.internal.transactions.Calls;
+import holdfast.internal.transactions.Locks;
+import holdfast.internal.transactions.OwnedTransaction;
 import java.util.Objects;
-import java.util.function.Function;
 import javax.sql.DataSource;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.TransactionDefinition;
@@ -64,7 +69,10 @@ public final class SpringTransactions extends Transactions<SpringTransaction> {
      * @param dataSource the data source that the work uses
      */
     public SpringTransactions(Store store, PlatformTransactionManager manager, DataSource dataSource) {
-        this(Objects.requireNonNull(store, "store"), manager, dataSource, TransactionDefinition.withDefaults());
+        this(
+                callsOf(Objects.requireNonNull(store, "store"), dataSource),
+                manager,
+                TransactionDefinition.withDefaults());
     }
 
     /**
@@ -74,12 +82,11 @@ public final class SpringTransactions extends Transactions<SpringTransaction> {
      * @param dataSource the data source that the work uses
      */
     public SpringTransactions(PlatformTransactionManager manager, DataSource dataSource) {
-        this(null, manager, dataSource, TransactionDefinition.withDefaults());
+        this(callsOf(null, dataSource), manager, TransactionDefinition.withDefaults());
     }
 
-    private SpringTransactions(
-            Store store, PlatformTransactionManager manager, DataSource dataSource, TransactionDefinition definition) {
-        super(store, dataSource);
+    private SpringTransactions(Calls calls, PlatformTransactionManager manager, TransactionDefinition definition) {
+        super(calls);
         this.manager = Objects.requireNonNull(manager, "manager");
         this.definition = definition;
     }
@@ -99,7 +106,7 @@ public final class SpringTransactions extends Transactions<SpringTransaction> {
         if (!beginsTransaction(definition)) {
             throw HoldfastException.of("HF_ETRANSACTION", "this propagation begins no transaction; use REQUIRED");
         }
-        return new SpringTransactions(store, manager, dataSource, new DefaultTransactionDefinition(definition));
+        return new SpringTransactions(calls, manager, new DefaultTransactionDefinition(definition));
     }
 
     private static boolean beginsTransaction(TransactionDefinition definition) {
@@ -110,13 +117,19 @@ public final class SpringTransactions extends Transactions<SpringTransaction> {
     }
 
     @Override
-    Function<Locks, SpringTransaction> startCall() {
+    Attempt.Begin startCall() {
         EarlierEntities entities = new EarlierEntities();
         return locks -> begin(locks, entities);
     }
 
-    private SpringTransaction begin(Locks locks, EarlierEntities entities) {
-        SpringTransaction transaction = new SpringTransaction(locks, manager, definition, dataSource, entities);
+    @Override
+    SpringTransaction faceOf(OwnedTransaction transaction) {
+        return new SpringTransaction((ManagerTransaction) transaction);
+    }
+
+    private OwnedTransaction begin(Locks locks, EarlierEntities entities) {
+        ManagerTransaction transaction =
+                new ManagerTransaction(locks, manager, definition, calls.dataSource(), entities);
         try {
             transaction.check();
             return transaction;

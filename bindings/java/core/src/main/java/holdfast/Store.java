@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: MIT
 package holdfast;
 
-import java.lang.System.Logger.Level;
+import holdfast.internal.agent.Agent;
+import holdfast.internal.base.Deadline;
+import holdfast.internal.locks.Mode;
+import holdfast.internal.locks.Once;
+import holdfast.internal.locks.StoreClient;
+import holdfast.internal.values.Encoding;
+import holdfast.internal.values.Options;
 import java.time.Duration;
 import java.util.Collection;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
  * A connection to the place where the locks are kept. A program needs only one, which all its threads may use. The
@@ -22,17 +25,8 @@ import java.util.concurrent.atomic.AtomicBoolean;
  * <p>Each call that asks the store throws a {@link HoldfastException} if that fails, and then has acquired nothing.
  */
 public final class Store implements AutoCloseable {
-    private final ThreadLocal<Holds> holds = ThreadLocal.withInitial(Holds::new);
-    private final HeldPermits heldPermits = new HeldPermits();
-    private final AtomicBoolean hasWarnedOfOwnGrant = new AtomicBoolean();
-    private final Agents agents;
-    /** The names whose holders this store is removing now. */
-    private final Collection<String> breaking = new ConcurrentLinkedQueue<>();
-
-    final Tally tally = new Tally();
-    final PoolWaits poolWaits = new PoolWaits();
-    /** Null unless the thread's locks follow a framework's transactions. */
-    volatile Framework.LockHooks hooks;
+    /** Null in a test's mock. */
+    final StoreClient client;
 
     /**
      * Work that is done once.
@@ -70,8 +64,7 @@ public final class Store implements AutoCloseable {
     }
 
     private Store(String url, Option... options) {
-        agents = new Agents(tally, url, options);
-        if (!agents.isLazy) agents.requireGreeting();
+        client = new StoreClient(url, Option.collect(options));
     }
 
     /**
@@ -116,7 +109,7 @@ public final class Store implements AutoCloseable {
      * @return the store's URL, without a password
      */
     public String url() {
-        return agents.requireGreeting().text("url");
+        return client.agents.requireGreeting().text("url");
     }
 
     /**
@@ -125,7 +118,7 @@ public final class Store implements AutoCloseable {
      * @return false for {@code memory:} and SQLite
      */
     public boolean isShared() {
-        return agents.requireGreeting().number("shared") != 0;
+        return client.agents.requireGreeting().number("shared") != 0;
     }
 
     /**
@@ -135,22 +128,7 @@ public final class Store implements AutoCloseable {
      * @return the figures, whose {@code toString()} is OpenMetrics text
      */
     public HoldfastMetrics metrics() {
-        return new Families(tally, List.of(agents.watch)).read();
-    }
-
-    /** Tells whether the store is lazy, has never connected, and was not given the URL of the store in memory. */
-    boolean isUnknown() {
-        return !agents.greeting.isDone() && !agents.wasGivenMemory();
-    }
-
-    boolean wasUsed() {
-        return agents.wasNeeded;
-    }
-
-    /** Runs the action now if the store has connected, and otherwise in the call that connects it. */
-    void afterConnecting(Runnable action) {
-        if (agents.greeting.isDone()) action.run();
-        else agents.greeting.thenRun(action);
+        return new HoldfastMetrics(client.tally, List.of(client.agents.watch));
     }
 
     /**
@@ -184,7 +162,7 @@ public final class Store implements AutoCloseable {
      * @throws InterruptedException if the thread is interrupted. It has acquired nothing then
      */
     public Grant lockAll(Collection<String> names, Option... options) throws InterruptedException {
-        return handOut(acquire("mutex", names, Option.collect(options)));
+        return Grant.of(client.handOut(client.acquire("mutex", names, Option.collect(options))));
     }
 
     /**
@@ -197,7 +175,7 @@ public final class Store implements AutoCloseable {
      * @throws InterruptedException if the thread is interrupted. It has acquired nothing then
      */
     public Grant readLock(String name, Option... options) throws InterruptedException {
-        return acquire("reader", List.of(name), Option.collect(options));
+        return Grant.of(client.acquire("reader", List.of(name), Option.collect(options)));
     }
 
     /**
@@ -210,7 +188,7 @@ public final class Store implements AutoCloseable {
      * @throws InterruptedException if the thread is interrupted. It has acquired nothing then
      */
     public Grant writeLock(String name, Option... options) throws InterruptedException {
-        return handOut(acquire("writer", List.of(name), Option.collect(options)));
+        return Grant.of(client.handOut(client.acquire("writer", List.of(name), Option.collect(options))));
     }
 
     /**
@@ -226,7 +204,7 @@ public final class Store implements AutoCloseable {
     public Grant semaphore(String name, int limit, Option... options) throws InterruptedException {
         Map<String, Object> request = Option.collect(options);
         request.put("limit", limit);
-        return acquire("semaphore", List.of(name), request);
+        return Grant.of(client.acquire("semaphore", List.of(name), request));
     }
 
     /**
@@ -237,7 +215,7 @@ public final class Store implements AutoCloseable {
      * @return the lock, like that of Redisson's {@code getLock}
      */
     public ThreadLock asLock(String name, Option... options) {
-        return new ThreadLock(this, name, Mode.MUTEX, Option.collect(options));
+        return new ThreadLock(client, name, Mode.MUTEX, Option.collect(options));
     }
 
     /**
@@ -250,7 +228,7 @@ public final class Store implements AutoCloseable {
     public ThreadLock asFairLock(String name, Option... options) {
         Map<String, Object> request = Option.collect(options);
         Option.fair().addTo(request);
-        return new ThreadLock(this, name, Mode.MUTEX, request);
+        return new ThreadLock(client, name, Mode.MUTEX, request);
     }
 
     /**
@@ -261,7 +239,7 @@ public final class Store implements AutoCloseable {
      * @return the pair of locks, like that of Redisson's {@code getReadWriteLock}
      */
     public ThreadReadWriteLock asReadWriteLock(String name, Option... options) {
-        return new ThreadReadWriteLock(this, name, Option.collect(options));
+        return new ThreadReadWriteLock(client, name, Option.collect(options));
     }
 
     /**
@@ -273,7 +251,7 @@ public final class Store implements AutoCloseable {
      * @return the semaphore, like that of Redisson's {@code getSemaphore} after {@code trySetPermits}
      */
     public Permits asSemaphore(String name, int limit, Option... options) {
-        return new Permits(this, heldPermits, name, limit, Option.collect(options));
+        return new Permits(client, name, limit, Option.collect(options));
     }
 
     /**
@@ -310,7 +288,8 @@ public final class Store implements AutoCloseable {
      */
     public <E extends Exception> String once(String name, Work<E> work, Option... options)
             throws E, InterruptedException {
-        return once(name, Codec.TEXT_OR_JSON, work::run, options);
+        return new Once<>(client, name, Encoding.TEXT_OR_JSON, Option.collect(options))
+                .run(grant -> work.run(Grant.of(grant)));
     }
 
     /**
@@ -330,7 +309,8 @@ public final class Store implements AutoCloseable {
     public <T, E extends Exception> T once(String name, Codec<T> codec, TypedWork<T, E> work, Option... options)
             throws E, InterruptedException {
         Objects.requireNonNull(codec, "codec");
-        return new Once<>(this, name, codec, Option.collect(options)).run(work);
+        return new Once<>(client, name, codec.encoding, Option.collect(options))
+                .run(grant -> work.run(Grant.of(grant)));
     }
 
     /**
@@ -340,10 +320,7 @@ public final class Store implements AutoCloseable {
      * @return the holders of a moment ago, without the waiters. The list is empty if the name is free
      */
     public List<Holder> holders(String name) {
-        Names.check(name);
-        Reply reply = ask(Map.of("op", "holders", "names", List.of(name)));
-        List<Map<String, Object>> entries = reply.list("holders");
-        return entries.stream().map(Reply::new).map(Holder::of).toList();
+        return client.holders(name);
     }
 
     /**
@@ -354,28 +331,7 @@ public final class Store implements AutoCloseable {
      * @return the number of holders that were removed
      */
     public int forceUnlock(String name) {
-        return remove(name, holders(name));
-    }
-
-    /** Removes each holder by its claim, so that one who has come since the listing stays. */
-    int remove(String name, List<Holder> holders) {
-        long removed = 0;
-        breaking.add(name);
-        try {
-            for (Holder holder : holders) {
-                Map<String, Object> request = Map.of("op", "break", "names", List.of(name), "claim", holder.claim());
-                removed += ask(request).number("removed");
-            }
-        } finally {
-            breaking.remove(name);
-        }
-        return (int) removed;
-    }
-
-    Reply ask(Map<String, Object> request) {
-        Reply reply = Interrupts.outlast(agents::greeted).call(request).join();
-        reply.requireOk("");
-        return reply;
+        return client.remove(name, holders(name));
     }
 
     /**
@@ -385,7 +341,7 @@ public final class Store implements AutoCloseable {
      */
     @Override
     public void close() {
-        Agent last = agents.close();
+        Agent last = client.agents.close();
         if (last != null) last.close();
     }
 
@@ -406,71 +362,9 @@ public final class Store implements AutoCloseable {
      * @return true if nothing was left behind, and false if the limit has passed or a release was not delivered
      */
     public boolean close(Duration limit) {
-        Deadline deadline = Deadline.in(Math.max(Option.millis(limit), 0));
-        Agent last = agents.close();
+        Deadline deadline = Deadline.in(Math.max(Options.millis(limit), 0));
+        Agent last = client.agents.close();
         boolean isClean = last == null || last.close(deadline);
-        return isClean || !agents.greeting.isDone(); // a store that has never connected can leave nothing behind
-    }
-
-    /** Returns what the calling thread holds. */
-    Holds holds() {
-        return holds.get();
-    }
-
-    /** Returns a grant that is held, or for "once" perhaps one whose reply is HF_DONE. */
-    Grant acquire(String op, Collection<String> names, Map<String, Object> options) throws InterruptedException {
-        Map<String, Object> request = new HashMap<>(options);
-        if (op.equals("once")) names.forEach(Framework.CURRENT::beforeOnce);
-        if (op.equals("once") && request.get("every") instanceof String every && !request.containsKey("zone")) {
-            HostZone.check(every);
-        }
-        if (!request.containsKey("wait")) warnOfOwnGrant(names);
-        Acquisition acquisition = new Acquisition(agents, op, names, request);
-        return CountedAcquire.around(this, names, () -> awaitAndWatch(acquisition, names));
-    }
-
-    /** Tries once for names that serve Holdfast itself, and that neither the metrics nor the log show. */
-    Grant tryUncounted(String op, List<String> names) throws InterruptedException {
-        Map<String, Object> request =
-                op.equals("once") ? Map.of("wait", 0L, "keep", 1000L) : Map.of("wait", 0L, "derived", 1L);
-        return await(new Acquisition(agents, op, names, request), names);
-    }
-
-    private Grant awaitAndWatch(Acquisition acquisition, Collection<String> names) throws InterruptedException {
-        CountedAcquire counted = holds().acquire;
-        Grant grant = counted.ask(() -> await(acquisition, names));
-        if (grant.reply.is("HF_OK")) {
-            grant.lease.watchBy(new GrantWatch(counted.tenure(), grant.names, breaking));
-        }
-        return grant;
-    }
-
-    private Grant await(Acquisition acquisition, Collection<String> names) throws InterruptedException {
-        Runnable afterLock = poolWaits.beforeLock(names, acquisition.waitLimit());
-        try {
-            return acquisition.run(holds());
-        } finally {
-            afterLock.run();
-        }
-    }
-
-    /** This wait cannot be refused, because another thread may close the grant. */
-    private void warnOfOwnGrant(Collection<String> names) {
-        String name = holds().findUnbound(names);
-        if (name == null || hasWarnedOfOwnGrant.getAndSet(true)) return;
-        String text = "this thread waits without a limit for %s, whose Grant it has taken itself; unless another "
-                + "thread closes that grant, it waits for ever; use asLock() for a re-entrant lock";
-        System.getLogger("holdfast").log(Level.WARNING, text.formatted(name));
-    }
-
-    private Grant handOut(Grant grant) {
-        Framework.LockHooks installed = hooks;
-        try {
-            if (installed != null) installed.afterGrant(grant);
-        } catch (RuntimeException e) {
-            grant.end(null);
-            throw e;
-        }
-        return holds().note(grant);
+        return isClean || !client.agents.greeting.isDone(); // a store that has never connected can leave nothing behind
     }
 }

@@ -1,6 +1,12 @@
 // SPDX-License-Identifier: MIT
 package holdfast;
 
+import holdfast.internal.base.Interrupts;
+import holdfast.internal.locks.CountedAcquire;
+import holdfast.internal.locks.Hold;
+import holdfast.internal.locks.Mode;
+import holdfast.internal.locks.NamedLock;
+import holdfast.internal.locks.StoreClient;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -42,15 +48,17 @@ public final class ThreadLock implements Lock {
     private static final long NOT_LOCKED = -2;
     private static final long UNKNOWN_TIME = -1;
 
-    private final Store store;
+    private final StoreClient store;
     private final String name;
     private final Mode mode;
+    private final NamedLock named;
     private final Map<String, Object> options;
 
-    ThreadLock(Store store, String name, Mode mode, Map<String, Object> options) {
+    ThreadLock(StoreClient store, String name, Mode mode, Map<String, Object> options) {
         this.store = store;
         this.name = name;
         this.mode = mode;
+        named = new NamedLock(store, name, mode);
         this.options = options;
     }
 
@@ -66,7 +74,7 @@ public final class ThreadLock implements Lock {
      * @throws IllegalMonitorStateException if this thread has not taken the lock
      */
     public Grant grant() {
-        return store.holds().require(name, mode).grant;
+        return Grant.of(named.grant());
     }
 
     /**
@@ -99,7 +107,7 @@ public final class ThreadLock implements Lock {
      */
     @Override
     public void lockInterruptibly() throws InterruptedException {
-        enter(options);
+        named.enter(options);
     }
 
     /**
@@ -110,7 +118,7 @@ public final class ThreadLock implements Lock {
      * @throws InterruptedException if the thread is interrupted. It has acquired nothing then
      */
     public void lockInterruptibly(long leaseTime, TimeUnit unit) throws InterruptedException {
-        enter(withLease(leaseTime, unit));
+        named.enter(withLease(leaseTime, unit));
     }
 
     /**
@@ -153,7 +161,7 @@ public final class ThreadLock implements Lock {
         Map<String, Object> request = withLease(leaseTime, unit);
         Option.waitAtMost(Duration.ofNanos(unit.toNanos(waitTime))).addTo(request);
         try {
-            enter(request);
+            named.enter(request);
             return true;
         } catch (HoldfastException.Busy e) {
             store.holds().failure = null;
@@ -170,32 +178,6 @@ public final class ThreadLock implements Lock {
         return request;
     }
 
-    private void enter(Map<String, Object> request) throws InterruptedException {
-        Framework.LockHooks hooks = store.hooks;
-        store.holds().failure = null;
-        try {
-            if (hooks == null || mode == Mode.READ) take(request);
-            else hooks.lock(this, request);
-        } catch (RuntimeException e) {
-            store.holds().failure = e;
-            throw e;
-        }
-    }
-
-    void take(Map<String, Object> request) throws InterruptedException {
-        if (Thread.interrupted()) throw new InterruptedException();
-        Holds holds = store.holds();
-        Hold.Level level = Hold.Level.of(mode, request);
-        Hold hold = holds.latest(name, mode);
-        boolean hasReentered = hold != null && hold.reenter(level);
-        if (hasReentered || (store.hooks != null && holds.borrow(name, level))) {
-            CountedAcquire.countReentry(store);
-            return;
-        }
-        Grant grant = store.acquire(mode.op, List.of(name), request);
-        holds.add(name, level, grant);
-    }
-
     /**
      * Undoes one {@code lock}, also on an interrupted thread. The last unlock releases the name.
      *
@@ -204,37 +186,7 @@ public final class ThreadLock implements Lock {
      */
     @Override
     public void unlock() {
-        Framework.LockHooks hooks = store.hooks;
-        RuntimeException failure = store.holds().failure;
-        try {
-            RuntimeException refusal = hooks != null && mode != Mode.READ ? hooks.beforeUnlock(this) : null;
-            store.holds().leave(name, mode);
-            if (refusal != null) throw refusal;
-        } catch (IllegalMonitorStateException e) {
-            if (hooks == null || !hooks.hasRefused(failure)) throw withCause(e, failure);
-        } catch (HoldfastException.Lost e) {
-            throw withCause(e, failure);
-        }
-    }
-
-    /** In a finally block, the error of an unlock replaces the failure that has led to it. */
-    private static RuntimeException withCause(RuntimeException error, RuntimeException failure) {
-        if (failure != null) error.initCause(failure);
-        return error;
-    }
-
-    boolean isLastLevel() {
-        Hold hold = store.holds().require(name, mode);
-        return hold.count(mode) == 1 && !hold.isKept();
-    }
-
-    /** Keeps the name taken beyond the last unlock. Returns the action that ends this, or null if it was kept. */
-    Runnable keep() {
-        Holds holds = store.holds();
-        Hold hold = holds.require(name, mode);
-        if (hold.isKept()) return null;
-        hold.keep();
-        return () -> holds.stopKeeping(name, mode, hold);
+        named.unlock();
     }
 
     /**
@@ -248,11 +200,7 @@ public final class ThreadLock implements Lock {
 
     /** {@return how often this thread has taken the lock without unlocking it, or 0 if it has lost the lock} */
     public int getHoldCount() {
-        Hold hold = store.holds().latest(name, mode);
-        if (hold == null) return 0;
-        if (hold.grant.isHeld()) return hold.count(mode);
-        hold.abandon();
-        return 0;
+        return named.holdCount();
     }
 
     /**

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: MIT
 package holdfast;
 
+import holdfast.internal.locks.Mode;
+import holdfast.internal.locks.StoreClient;
 import java.util.Map;
 import java.util.concurrent.locks.ReadWriteLock;
 
@@ -14,7 +16,7 @@ public final class ThreadReadWriteLock implements ReadWriteLock {
     private final ThreadLock readLock;
     private final ThreadLock writeLock;
 
-    ThreadReadWriteLock(Store store, String name, Map<String, Object> options) {
+    ThreadReadWriteLock(StoreClient store, String name, Map<String, Object> options) {
         readLock = new ThreadLock(store, name, Mode.READ, options);
         writeLock = new ThreadLock(store, name, Mode.WRITE, options);
     }

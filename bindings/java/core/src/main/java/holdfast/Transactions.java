@@ -1,13 +1,19 @@
 // SPDX-License-Identifier: MIT
 package holdfast;
 
+import holdfast.internal.guards.Schema;
+import holdfast.internal.locks.StoreClient;
+import holdfast.internal.transactions.Attempt;
+import holdfast.internal.transactions.Calls;
+import holdfast.internal.transactions.OwnedTransaction;
+import holdfast.internal.transactions.Terms;
+import holdfast.internal.values.Encoding;
+import holdfast.internal.values.Mark;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.concurrent.ThreadLocalRandom;
-import java.util.function.Function;
 import javax.sql.DataSource;
 
 /**
@@ -37,14 +43,8 @@ import javax.sql.DataSource;
  * @param <X> the transaction that the work gets
  */
 public abstract class Transactions<X extends Transaction> {
-    private static final ThreadLocal<Boolean> IS_RUNNING = new ThreadLocal<>();
-    private static final long PAUSE_STEP = 20;
-    private static final long PAUSE_MAX = 1000;
 
-    /** Null if the calls need no store. */
-    final Store store;
-
-    final DataSource dataSource;
+    final Calls calls;
 
     /**
      * The work of a transaction. It runs on the caller's thread, and must do all its reading itself.
@@ -65,9 +65,15 @@ public abstract class Transactions<X extends Transaction> {
         T run(X transaction) throws E;
     }
 
-    Transactions(Store store, DataSource dataSource) {
-        this.store = store;
-        this.dataSource = Objects.requireNonNull(dataSource, "dataSource");
+    Transactions(Calls calls) {
+        this.calls = calls;
+    }
+
+    /** The store is null if the calls need none. */
+    static Calls callsOf(Store store, DataSource dataSource) {
+        return new Calls(
+                store == null ? null : StoreClient.orStandIn(store.client),
+                Objects.requireNonNull(dataSource, "dataSource"));
     }
 
     /**
@@ -146,7 +152,10 @@ public abstract class Transactions<X extends Transaction> {
     public <T, E extends Exception> T once(
             Collection<String> names, String key, Codec<T> codec, Work<X, T, E> work, Option... options) throws E {
         Map<String, Object> members = Option.collect(options);
-        return call(new Terms(names, Mark.of(key, members), members), Objects.requireNonNull(codec, "codec"), work);
+        return call(
+                new Terms(names, Mark.of(key, members), members),
+                Objects.requireNonNull(codec, "codec").encoding,
+                work);
     }
 
     /**
@@ -158,8 +167,8 @@ public abstract class Transactions<X extends Transaction> {
      * the pool's filters.
      */
     public void installGuards() {
-        requireNoTransaction("installGuards()");
-        Schema.install(dataSource);
+        Calls.requireNoTransaction("installGuards()");
+        Schema.install(calls.dataSource());
     }
 
     /**
@@ -185,8 +194,8 @@ public abstract class Transactions<X extends Transaction> {
      *     day. Zero restores the defaults
      */
     public void setTakeOver(Duration silence) {
-        requireNoTransaction("setTakeOver()");
-        Schema.setTakeOver(dataSource, silence);
+        Calls.requireNoTransaction("setTakeOver()");
+        Schema.setTakeOver(calls.dataSource(), silence);
     }
 
     /**
@@ -194,77 +203,17 @@ public abstract class Transactions<X extends Transaction> {
      * rows at a time. Inside a transaction, it fails with {@code HF_ETRANSACTION}.
      */
     public void pruneGuards() {
-        requireNoTransaction("pruneGuards()");
-        Schema.prune(dataSource);
+        Calls.requireNoTransaction("pruneGuards()");
+        Schema.prune(calls.dataSource());
     }
 
     /** Returns the function that begins the transactions of one call. It may refuse the call instead. */
-    abstract Function<Locks, X> startCall();
+    abstract Attempt.Begin startCall();
 
-    private <T, E extends Exception> T call(Terms terms, Codec<T> codec, Work<X, T, E> work) throws E {
-        Function<Locks, X> begin = checkAndStart(terms);
-        IS_RUNNING.set(true);
-        try {
-            return retry(terms, codec, begin, work);
-        } finally {
-            IS_RUNNING.remove();
-        }
-    }
+    /** Returns what the work gets for a transaction of that function. */
+    abstract X faceOf(OwnedTransaction transaction);
 
-    private Function<Locks, X> checkAndStart(Terms terms) {
-        try {
-            if (store == null && terms.needsStore()) {
-                throw HoldfastException.of("HF_EINVALID", "names and the option every need a store in the constructor");
-            }
-            requireNoTransaction("a transaction of Holdfast");
-            if (terms.mark != null) Framework.CURRENT.beforeOnce(terms.mark.key());
-            return startCall();
-        } catch (RuntimeException e) {
-            Tally.of(store).count(Figure.TX_FAILED);
-            throw e;
-        }
-    }
-
-    private <T, E extends Exception> T retry(Terms terms, Codec<T> codec, Function<Locks, X> begin, Work<X, T, E> work)
-            throws E {
-        for (int retries = 0; ; retries++) {
-            terms.mayRetry = retries < terms.retries();
-            Attempt<X, T> attempt = new Attempt<>(store, dataSource, terms, codec);
-            try {
-                return attempt.run(begin, work);
-            } catch (HoldfastException e) {
-                if (!attempt.allowsRetry(e)) throw e;
-            }
-            pause(retries, terms.databaseWait());
-            Tally.of(store).count(Figure.TX_RETRIED);
-        }
-    }
-
-    /** A random pause keeps two callers that have conflicted from meeting again. */
-    private void pause(int retries, long limit) {
-        long longest = Math.min(PAUSE_STEP * (retries + 1L), PAUSE_MAX);
-        try {
-            Thread.sleep(Math.min(ThreadLocalRandom.current().nextLong(longest) + 1, limit));
-        } catch (InterruptedException e) {
-            Tally.of(store).count(Figure.TX_FAILED);
-            throw HoldfastException.interrupted("the pause before a retry", e);
-        }
-    }
-
-    /** Lets the thread make calls while its own call's transaction is suspended. Returns the action that ends this. */
-    static Runnable suspendCall() {
-        if (IS_RUNNING.get() == null) return () -> {};
-        IS_RUNNING.remove();
-        return () -> IS_RUNNING.set(true);
-    }
-
-    private static void requireNoTransaction(String what) {
-        if (IS_RUNNING.get() != null || Jdbc.isInOnceIn()) {
-            throw HoldfastException.of(
-                    "HF_ETRANSACTION",
-                    what + " cannot run inside the work of another transaction; "
-                            + "give all names to the outer call, or make this call after it");
-        }
-        Framework.CURRENT.requireNoTransaction(what);
+    private <T, E extends Exception> T call(Terms terms, Encoding<T> encoding, Work<X, T, E> work) throws E {
+        return calls.run(this::startCall, terms, encoding, transaction -> work.run(faceOf(transaction)));
     }
 }

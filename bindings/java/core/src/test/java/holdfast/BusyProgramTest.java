@@ -54,7 +54,7 @@ class BusyProgramTest {
             startCallers(store, Support.threadPerTask());
             for (int sample = 0; sample < 300; sample++) {
                 for (Thread caller : threadsOfCallers) {
-                    assertFalse(isIn(caller.getStackTrace(), "holdfast.Conversation.*"));
+                    assertFalse(isIn(caller.getStackTrace(), "holdfast.internal.agent.Conversation.*"));
                 }
                 Thread.sleep(1);
             }
@@ -101,7 +101,7 @@ class BusyProgramTest {
     }
 
     private static boolean sendsItself(ThreadInfo thread) {
-        return isIn(thread.getStackTrace(), "holdfast.Inbox.executeHereIfIdle");
+        return isIn(thread.getStackTrace(), "holdfast.internal.base.Inbox.executeHereIfIdle");
     }
 
     private static boolean waitsForOtherSide(ThreadInfo thread) {

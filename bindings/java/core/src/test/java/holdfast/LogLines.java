@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 package holdfast;
 
+import holdfast.internal.base.Daemons;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;

@@ -12,6 +12,11 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.sun.net.httpserver.HttpServer;
+import holdfast.internal.agent.AgentWatch;
+import holdfast.internal.base.EventLog;
+import holdfast.internal.base.Utf8;
+import holdfast.internal.counts.PrefixTable;
+import holdfast.internal.values.Names;
 import java.lang.System.Logger.Level;
 import java.net.InetSocketAddress;
 import java.net.Socket;
@@ -153,7 +158,7 @@ class MetricsInOwnJvm {
 
     @Test
     void aTimeFallsIntoItsBucket() {
-        for (long micros : List.of(127L, 128L, 3_600_000_000L)) store.tally.holds.add(micros);
+        for (long micros : List.of(127L, 128L, 3_600_000_000L)) store.client.tally.holds.add(micros);
         assertEquals(1, value("hold_seconds_bucket", "0.000128"));
         assertEquals(2, value("hold_seconds_bucket", "0.000256"));
         assertEquals(2, value("hold_seconds_bucket", "1073.741824"));

@@ -9,6 +9,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import holdfast.internal.locks.GrantState;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -57,14 +58,15 @@ class ResultsTest {
     static <T> void check(JsonNode vector, String form, Codec<T> codec, boolean isReadable, T value) {
         byte[] stored = bytesOf(vector, "stored");
         if (!isReadable) {
-            assertCode("HF_RESULT_LOST", () -> codec.decode("key", stored));
+            assertCode("HF_RESULT_LOST", () -> codec.encoding.decode("key", stored));
             return;
         }
-        assertArrayEquals(new Object[] {value}, new Object[] {codec.decode("key", stored)});
+        assertArrayEquals(new Object[] {value}, new Object[] {codec.encoding.decode("key", stored)});
         boolean isWriter = vector.get("writers")
                 .valueStream()
                 .anyMatch(writer -> writer.asString().equals(form));
-        if (isWriter) assertArrayEquals(stored, codec.encode("key", value).stored());
+        if (isWriter)
+            assertArrayEquals(stored, codec.encoding.encode("key", value).stored());
     }
 
     @ParameterizedTest
@@ -81,7 +83,7 @@ class ResultsTest {
     void onceReadsTheTextOfJson(JsonNode vector) throws Exception {
         boolean isText = vector.has("bytes") && vector.get("bytes").isString();
         try (Store store = Store.open("memory:")) {
-            Grant grant = store.acquire("once", List.of("a"), Option.collect(KEEP));
+            GrantState grant = store.client.acquire("once", List.of("a"), Option.collect(KEEP));
             grant.end(HexFormat.of().formatHex(bytesOf(vector, "stored"))).requireOk("");
             if (isText) {
                 String expected = vector.get("text").isObject()
@@ -104,8 +106,8 @@ class ResultsTest {
 
     @Test
     void whatWouldNotComeBackIsRefused() {
-        assertCode("HF_EINVALID", () -> Codec.BYTES.encode("key", null));
-        assertCode("HF_EINVALID", () -> Codec.TEXT.encode("key", "\ud800"));
+        assertCode("HF_EINVALID", () -> Codec.BYTES.encoding.encode("key", null));
+        assertCode("HF_EINVALID", () -> Codec.TEXT.encoding.encode("key", "\ud800"));
         List<String> texts = Arrays.asList(
                 null,
                 "",
@@ -119,24 +121,26 @@ class ResultsTest {
                 "\"\ud800\"",
                 "[".repeat(100_000),
                 "[9007199254740993,{\"holdfast:decimal\":\"1\"}]");
-        for (String text : texts) assertCode("HF_EINVALID", () -> Codec.JSON.encode("key", text));
+        for (String text : texts) assertCode("HF_EINVALID", () -> Codec.JSON.encoding.encode("key", text));
         Codec<Object> untyped = Codec.json(MAPPER::writeValueAsString, json -> MAPPER.readValue(json, Object.class));
-        assertCode("HF_EINVALID", () -> untyped.encode("key", Map.of("id", 1L))); // it comes back as an Integer
+        assertCode(
+                "HF_EINVALID", () -> untyped.encoding.encode("key", Map.of("id", 1L))); // it comes back as an Integer
     }
 
     @Test
     void aLongIdIsStoredSoThatNoReaderRoundsIt() {
         Codec<Receipt> codec = Codec.json(MAPPER::writeValueAsString, json -> MAPPER.readValue(json, Receipt.class));
         Receipt receipt = new Receipt(1234567890123456789L, "Größe");
-        byte[] stored = codec.encode("key", receipt).stored();
+        byte[] stored = codec.encoding.encode("key", receipt).stored();
         assertTrue(new String(stored, UTF_8).startsWith("\u001eholdfast:lost\na later version"));
-        assertEquals(receipt, codec.decode("key", stored));
+        assertEquals(receipt, codec.encoding.decode("key", stored));
     }
 
     @Test
     void aRefusalNamesTheFieldAndTheRemedy() {
         Codec<List<Receipt>> lossy = Codec.json(MAPPER::writeValueAsString, json -> List.of(new Receipt(1, null)));
-        var error = assertThrows(HoldfastException.class, () -> lossy.encode("key", List.of(new Receipt(1, "Ann"))));
+        var error = assertThrows(
+                HoldfastException.class, () -> lossy.encoding.encode("key", List.of(new Receipt(1, "Ann"))));
         assertTrue(error.getMessage().contains("result[0].name would not"), error.getMessage());
         assertTrue(error.getMessage().contains("Codec.jsonCopy"));
     }

@@ -5,6 +5,8 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import holdfast.internal.guards.TakeOver;
+import holdfast.internal.jdbc.SqlErrors;
 import java.io.IOException;
 import java.sql.SQLException;
 import java.util.Locale;

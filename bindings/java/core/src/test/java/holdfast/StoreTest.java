@@ -6,6 +6,7 @@ import static holdfast.Support.NO_WAIT;
 import static holdfast.Support.assertCode;
 import static org.junit.jupiter.api.Assertions.*;
 
+import holdfast.internal.bridge.Bridge;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.LocalDate;
@@ -77,7 +78,7 @@ class StoreTest {
         });
         try {
             store.lock("own").close();
-            assertFalse(first.lease.lost.isDone());
+            assertFalse(Bridge.stateOf(first).lease.lost.isDone());
         } finally {
             logger.setFilter(null);
         }
@@ -95,7 +96,7 @@ class StoreTest {
     void interruptsLeaveNothingHeld() throws Exception {
         ExecutorService threads = Executors.newFixedThreadPool(4);
         for (int i = 0; i < 500; i++) {
-            var call = threads.submit(() -> store.lock("a").end(null));
+            var call = threads.submit(() -> Bridge.stateOf(store.lock("a")).end(null));
             LockSupport.parkNanos(1000L * i);
             call.cancel(true);
         }

@@ -6,6 +6,9 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import holdfast.internal.base.Daemons;
+import holdfast.internal.base.Deadline;
+import holdfast.internal.base.Platform;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.UUID;

@@ -17,6 +17,8 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import holdfast.internal.bridge.Bridge;
+import holdfast.internal.locks.HeldPermits;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
@@ -203,7 +205,13 @@ class ThreadLockTest {
         };
         fair.lock();
         FutureTask<Integer> first = Support.start(turn);
-        until(() -> store.ask(Map.of("op", "holders", "names", List.of(name))).number("waiters") == 1);
+        until(() -> store.client
+                        .agents
+                        .greeted()
+                        .call(Map.of("op", "holders", "names", List.of(name)))
+                        .join()
+                        .number("waiters")
+                == 1);
         fair.unlock();
         assertEquals(2, turn.call());
         assertEquals(1, first.get());
@@ -261,12 +269,12 @@ class ThreadLockTest {
         Grant expired = store.lock(name + "-brief", Option.lease(Duration.ofSeconds(1)));
         store.lock(name + "-brief", Option.waitAtMost(PATIENCE)).close();
         try (Grant live = store.lock(name)) {
-            for (int i = 0; i < 2000; i++) held.add(name, 1, expired);
-            held.add(name, 1, live);
-            for (int i = 0; i < 3000; i++) held.add("order:" + i, 1, expired);
+            for (int i = 0; i < 2000; i++) held.add(name, 1, Bridge.stateOf(expired));
+            held.add(name, 1, Bridge.stateOf(live));
+            for (int i = 0; i < 3000; i++) held.add("order:" + i, 1, Bridge.stateOf(expired));
             assertThrows(IllegalStateException.class, () -> held.remove("order:0", 1));
             for (int i = 0; i < 2000; i++) assertThrows(HoldfastException.Lost.class, () -> held.remove(name, 1));
-            assertEquals(live, held.remove(name, 1));
+            assertEquals(Bridge.stateOf(live), held.remove(name, 1));
         }
     }
 

@@ -3,7 +3,9 @@ package holdfast.shedlock;
 
 import holdfast.Grant;
 import holdfast.HoldfastException;
-import holdfast.MetricsBridge;
+import holdfast.internal.base.Daemons;
+import holdfast.internal.bridge.Bridge;
+import holdfast.internal.locks.GrantState;
 import java.lang.System.Logger.Level;
 import java.time.Duration;
 import java.time.Instant;
@@ -24,7 +26,7 @@ final class TaskLock extends AbstractSimpleLock {
     /** A shorter lease could run out on a busy machine before its grant arrives. */
     private static final Duration LEAST_LEASE = Duration.ofSeconds(2);
 
-    private static final ScheduledThreadPoolExecutor TIMER = newTimer();
+    private static final ScheduledThreadPoolExecutor TIMER = Daemons.executor("holdfast-shedlock");
 
     private final Grant grant;
 
@@ -41,7 +43,8 @@ final class TaskLock extends AbstractSimpleLock {
     }
 
     static TaskLock of(Grant grant, LockConfiguration configuration) {
-        MetricsBridge.muteLoss(grant); // the unlock warns of it
+        GrantState state = Bridge.stateOf(grant);
+        if (state != null) state.lease.muteLoss(); // the unlock warns of it
         return new TaskLock(grant, configuration, ClockProvider.now().plus(configuration.getLockAtLeastFor()));
     }
 
@@ -105,17 +108,5 @@ final class TaskLock extends AbstractSimpleLock {
         } catch (HoldfastException.Lost e) {
             // The unlock warns of a loss, and the extension returns nothing.
         }
-    }
-
-    private static ScheduledThreadPoolExecutor newTimer() {
-        var timer = new ScheduledThreadPoolExecutor(1, task -> {
-            Thread thread = new Thread(task, "holdfast-shedlock");
-            thread.setDaemon(true);
-            return thread;
-        });
-        timer.setRemoveOnCancelPolicy(true);
-        timer.setKeepAliveTime(10, TimeUnit.SECONDS);
-        timer.allowCoreThreadTimeOut(true);
-        return timer;
     }
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 package holdfast.spring;
 
-import holdfast.SpringSavepoints;
+import holdfast.internal.spring.thread.SpringSavepoints;
 import org.apache.commons.logging.LogFactory;
 import org.springframework.beans.factory.BeanFactory;
 import org.springframework.cache.Cache;

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: MIT
 package holdfast.spring;
 
-import holdfast.HoldfastMetrics;
-import holdfast.MetricsBridge;
-import holdfast.MetricsBridge.Series;
+import holdfast.internal.metrics.Families.Series;
+import holdfast.internal.metrics.MetricsBridge;
 import io.micrometer.core.instrument.FunctionCounter;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
@@ -62,7 +61,7 @@ final class ClientMeters implements MeterBinder, DisposableBean {
             List<Tag> tags = series.labels().entrySet().stream()
                     .map(label -> Tag.of(label.getKey(), label.getValue()))
                     .toList();
-            if (series.type() == HoldfastMetrics.Type.GAUGE) {
+            if (!series.isCounter()) {
                 Gauge.builder(name, series, MetricsBridge::read)
                         .description(series.help())
                         .baseUnit(unit)

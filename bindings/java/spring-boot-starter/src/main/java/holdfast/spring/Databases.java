@@ -2,9 +2,10 @@
 package holdfast.spring;
 
 import holdfast.JdbcTransactions;
-import holdfast.SpringLocks;
 import holdfast.SpringTransactions;
 import holdfast.Store;
+import holdfast.internal.bridge.Bridge;
+import holdfast.internal.guards.Schema;
 import java.lang.reflect.Method;
 import java.sql.Connection;
 import java.sql.SQLException;
@@ -80,13 +81,13 @@ final class Databases {
         migrate();
         for (PlatformTransactionManager manager : managers) {
             if (isInMemory(manager)) continue;
-            Targets.known(dataSourceOf(manager), properties.getTargets()).forEach(SpringLocks::requireSchema);
+            Targets.known(dataSourceOf(manager), properties.getTargets()).forEach(Schema::require);
         }
     }
 
     /** Tells whether the store and the manager's database are both in this process's memory, as in a test. */
     boolean isInMemory(PlatformTransactionManager manager) {
-        if (!SpringLocks.isInMemory(store)) return false;
+        if (!Bridge.clientOf(store).agents.isInMemory()) return false;
         return targetsOf(manager).stream().anyMatch(Databases::isInMemory);
     }
 

@@ -3,10 +3,10 @@ package holdfast.spring;
 
 import holdfast.HoldfastException;
 import holdfast.Option;
-import holdfast.SpringLockIn;
-import holdfast.SpringLocks;
 import holdfast.SpringTransaction;
 import holdfast.SpringTransactions;
+import holdfast.internal.bridge.Bridge;
+import holdfast.internal.spring.locks.SpringLocks;
 import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.List;
@@ -71,7 +71,7 @@ final class GuardedRunner implements Runner {
         List<Option> options = optionsOf(call);
         if (call.names.isEmpty() && !isPeriodic) {
             if (store.get() != null) names = List.of(call.key);
-            else options.add(SpringLockIn.first(List.of(call.key)));
+            else options.add(Bridge.lockFirst(List.of(call.key)));
         }
         T result = transactions.once(
                 names,
@@ -89,7 +89,7 @@ final class GuardedRunner implements Runner {
             String text = "the store has " + call.key + " as done, but this database has no mark of it; the work was "
                     + "done before " + Methods.nameOf(settings.method) + " got @Transactional, or by other code that "
                     + "needs a key of its own";
-            throw HoldfastException.of("HF_MISMATCH", text, null);
+            throw HoldfastException.of("HF_MISMATCH", text);
         }
         return call.runMethod(contextOf(call, transaction));
     }
@@ -123,7 +123,7 @@ final class GuardedRunner implements Runner {
         List<Option> options = new ArrayList<>(settings.lockOptions);
         options.addAll(call.onceOptions);
         options.add(Option.retries(settings.retries));
-        if (settings.hasTransactionLock()) options.add(SpringLockIn.first(call.names));
+        if (settings.hasTransactionLock()) options.add(Bridge.lockFirst(call.names));
         options.addAll(ownOptions);
         return options;
     }

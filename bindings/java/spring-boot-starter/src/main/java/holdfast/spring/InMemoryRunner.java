@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MIT
 package holdfast.spring;
 
-import holdfast.Grant;
 import holdfast.HoldfastException;
-import holdfast.SpringLocks;
 import holdfast.Store;
+import holdfast.internal.locks.GrantState;
+import holdfast.internal.spring.locks.SpringLocks;
 import java.util.List;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.TransactionStatus;
@@ -37,7 +37,7 @@ final class InMemoryRunner extends PlainRunner {
 
     /** It commits in the same cases as {@link GuardedRunner}, so that a test sees what production does. */
     @Override
-    Object runMethod(Call call, LockContext context, List<Grant> grants) throws Exception {
+    Object runMethod(Call call, LockContext context, List<GrantState> grants) throws Exception {
         TransactionStatus status = manager.getTransaction(attribute);
         Object result;
         try {
@@ -61,14 +61,14 @@ final class InMemoryRunner extends PlainRunner {
     /** Returns the reason why a method that has returned must not commit, or null. */
     private HoldfastException refusalOf(Call call, LockContext context, Object result, TransactionStatus status) {
         if (status.isRollbackOnly()) {
-            return HoldfastException.of("HF_ETRANSACTION", "rolled back, because it was marked rollback-only", null);
+            return HoldfastException.of("HF_ETRANSACTION", "rolled back, because it was marked rollback-only");
         }
         if (context.hasShownLoss()) {
-            return HoldfastException.of("HF_RETRY", "rolled back, because it has seen the loss of its lock", null);
+            return HoldfastException.of("HF_RETRY", "rolled back, because it has seen the loss of its lock");
         }
         if (call.key == null) return null;
         if (Thread.currentThread().isInterrupted()) {
-            return HoldfastException.of("HF_CANCELLED", "the work of " + call.key + " was interrupted", null);
+            return HoldfastException.of("HF_CANCELLED", "the work of " + call.key + " was interrupted");
         }
         try {
             form.check().accept(result);

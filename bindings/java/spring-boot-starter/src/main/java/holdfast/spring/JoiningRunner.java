@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: MIT
 package holdfast.spring;
 
-import holdfast.Grant;
 import holdfast.HoldfastException;
-import holdfast.Option;
-import holdfast.SpringLocks;
+import holdfast.internal.bridge.Bridge;
+import holdfast.internal.locks.GrantState;
+import holdfast.internal.spring.locks.SpringLocks;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.springframework.transaction.PlatformTransactionManager;
@@ -60,7 +61,7 @@ record JoiningRunner(SpringLocks locks, OuterTransactions outer, Settings settin
         try {
             return OuterTransactions.suspend((PlatformTransactionManager) manager(), () -> runAlone(call));
         } finally {
-            if (call.hasBegun()) locks.afterNewTransaction(call.names, name(), call.withWait(settings.lockOptions));
+            if (call.hasBegun()) locks.afterNewTransaction(call.names, name(), optionsOf(call));
         }
     }
 
@@ -75,14 +76,14 @@ record JoiningRunner(SpringLocks locks, OuterTransactions outer, Settings settin
 
     private Object joinAndRun(Call call) throws Exception {
         if (!sharesTransaction()) throw cannotJoin("which belongs to another manager");
-        List<Grant> grants = join(call);
-        LockContext context = new LockContext(call.names, manager(), null, () -> HeldLocks.lossOf(grants));
+        List<GrantState> grants = join(call);
+        LockContext context = new LockContext(call.names, manager(), null, () -> GrantState.lossOf(grants));
         long beganNanos = System.nanoTime();
         try {
             return call.runMethod(context);
         } finally {
             Duration worked = Duration.ofNanos(System.nanoTime() - beganNanos);
-            if (context.hasShownLoss()) locks.afterLoss(name(), grants, settings.lockOptions, worked);
+            if (context.hasShownLoss()) locks.afterLoss(name(), grants, optionsOf(call), worked);
         }
     }
 
@@ -92,10 +93,14 @@ record JoiningRunner(SpringLocks locks, OuterTransactions outer, Settings settin
     }
 
     /** The wait for a transaction's first lock is no deadlock, so a retry would not help. */
-    private List<Grant> join(Call call) {
-        Option[] options = call.withWait(settings.lockOptions);
+    private List<GrantState> join(Call call) {
+        Map<String, Object> options = optionsOf(call);
         boolean reportsBusy = settings.whenBusy == Settings.WhenBusy.SKIP || !locks.canJoin();
         return reportsBusy ? locks.joinUnlessBusy(call.names, options) : locks.join(call.names, options);
+    }
+
+    private Map<String, Object> optionsOf(Call call) {
+        return Bridge.membersOf(call.withWait(settings.lockOptions));
     }
 
     private HoldfastException cannotJoin(String reason) {
@@ -106,7 +111,7 @@ record JoiningRunner(SpringLocks locks, OuterTransactions outer, Settings settin
     }
 
     private static HoldfastException refusal(String message) {
-        return HoldfastException.of("HF_ETRANSACTION", message, null);
+        return HoldfastException.of("HF_ETRANSACTION", message);
     }
 
     private String name() {

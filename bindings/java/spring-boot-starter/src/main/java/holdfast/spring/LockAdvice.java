@@ -3,7 +3,9 @@ package holdfast.spring;
 
 import holdfast.HoldfastException;
 import holdfast.Option;
-import holdfast.SpringLocks;
+import holdfast.internal.base.Moment;
+import holdfast.internal.bridge.Bridge;
+import holdfast.internal.values.Options;
 import holdfast.spring.Settings.WhenBusy;
 import java.lang.StackWalker.StackFrame;
 import java.lang.reflect.Method;
@@ -76,7 +78,7 @@ final class LockAdvice implements MethodInterceptor {
         if (standby != null) return runOn(standby, invocation);
         if (!isCalledByScheduler(invocation.getMethod()))
             return run(new Call(settings, cache, invocation, settings.wait, () -> {}));
-        Option called = SpringLocks.calledNow();
+        Option called = Bridge.option(Options.CALLED, Moment.now());
         Call call = new Call(settings, cache, invocation, Duration.ZERO, () -> {});
         try {
             return run(call);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 package holdfast.spring;
 
-import holdfast.spring.selfcalls.SelfCalls;
+import holdfast.spring.internal.selfcalls.SelfCalls;
 import java.lang.reflect.Method;
 import java.util.ArrayList;
 import java.util.Arrays;

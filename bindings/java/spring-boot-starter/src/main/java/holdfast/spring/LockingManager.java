@@ -5,11 +5,12 @@ import holdfast.HoldfastException;
 import holdfast.Jdbc;
 import holdfast.Option;
 import holdfast.SpringGuards;
-import holdfast.SpringLockIn;
-import holdfast.SpringLocks;
 import holdfast.SpringTransactions;
+import holdfast.internal.bridge.Bridge;
+import holdfast.internal.spring.locks.SpringLocks;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.stream.Stream;
 import javax.sql.DataSource;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.TransactionDefinition;
@@ -39,9 +40,9 @@ record LockingManager(
         if (!OuterTransactions.hasTransaction(manager)) {
             String text = "cannot lock " + names + ", because the open transaction belongs to another manager; name "
                     + "that manager in @Transactional beside @TransactionLock, or use REQUIRES_NEW";
-            throw HoldfastException.of("HF_ETRANSACTION", text, null);
+            throw HoldfastException.of("HF_ETRANSACTION", text);
         }
-        if (inMemory != null) inMemory.joinUnlessBusy(names, options);
+        if (inMemory != null) inMemory.joinUnlessBusy(names, Bridge.membersOf(options));
         else new SpringGuards(dataSource).lockIn(names, options);
         return work.run();
     }
@@ -67,8 +68,8 @@ record LockingManager(
     }
 
     Object begin(List<String> names, Jdbc.LockedWork<?, ?> work, Option... options) throws Exception {
-        if (inMemory != null) return beginInMemory(names, work, SpringLockIn.withoutRetries(options));
-        Option[] withLocks = ObjectUtils.addObjectToArray(options, SpringLockIn.first(names));
+        if (inMemory != null) return beginInMemory(names, work, withoutRetries(options));
+        Option[] withLocks = ObjectUtils.addObjectToArray(options, Bridge.lockFirst(names));
         return transactions.run(List.of(), transaction -> work.run(), withLocks);
     }
 
@@ -81,5 +82,12 @@ record LockingManager(
         } finally {
             if (!status.isCompleted()) manager.rollback(status);
         }
+    }
+
+    /** Adapts the options of a call that finds a transaction open, and so cannot repeat it. */
+    static Option[] withoutRetries(Option... options) {
+        return Stream.of(options)
+                .filter(each -> !Bridge.membersOf(each).containsKey("retries"))
+                .toArray(Option[]::new);
     }
 }

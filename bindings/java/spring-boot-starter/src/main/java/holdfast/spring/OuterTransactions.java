@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 package holdfast.spring;
 
-import holdfast.SpringLocks;
+import holdfast.internal.spring.locks.SpringLocks;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CopyOnWriteArrayList;

@@ -4,9 +4,10 @@ package holdfast.spring;
 import holdfast.Grant;
 import holdfast.HoldfastException;
 import holdfast.Option;
-import holdfast.SpringLocks;
 import holdfast.Store;
 import holdfast.ThreadLock;
+import holdfast.internal.locks.GrantState;
+import holdfast.internal.spring.locks.SpringLocks;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -44,7 +45,7 @@ class PlainRunner implements Runner {
     }
 
     /** Runs under all locks of the call. */
-    Object runMethod(Call call, LockContext context, List<Grant> grants) throws Exception {
+    Object runMethod(Call call, LockContext context, List<GrantState> grants) throws Exception {
         if (!call.names.isEmpty()) context.onBegin(() -> locks.afterBegin(grants));
         Object result = call.runMethod(context);
         if (call.key == null || !context.hasRequestedRollback()) return result;
@@ -52,7 +53,7 @@ class PlainRunner implements Runner {
         String text = Methods.nameOf(settings.method) + " is not done, because one transaction inside it has called "
                 + "setRollbackOnly(), although another has committed; if that counts as a success, let the first "
                 + "throw an exception instead, and catch it";
-        throw HoldfastException.of("HF_ETRANSACTION", text, null);
+        throw HoldfastException.of("HF_ETRANSACTION", text);
     }
 
     private <T> Object runOnce(Call call, ResultForm<T> form) throws Exception {
@@ -101,7 +102,7 @@ class PlainRunner implements Runner {
     private void acquire(String name, Call call, HeldLocks held) throws InterruptedException {
         ThreadLock lock = store.asLock(name, call.withWait(settings.lockOptions));
         Assert.state(lock != null, "the Store is a mock, which cannot lock; test with holdfast.url=memory: instead");
-        Grant kept = locks.keptGrant(name);
+        GrantState kept = locks.keptGrant(name);
         if (kept != null) {
             held.grants.add(kept);
             return;

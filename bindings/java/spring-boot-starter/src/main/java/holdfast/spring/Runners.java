@@ -2,8 +2,10 @@
 package holdfast.spring;
 
 import holdfast.Option;
-import holdfast.SpringLocks;
 import holdfast.Store;
+import holdfast.internal.bridge.Bridge;
+import holdfast.internal.spring.locks.SpringLocks;
+import holdfast.internal.values.Options;
 import java.lang.reflect.Method;
 import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.Type;
@@ -46,7 +48,7 @@ final class Runners {
         this.beans = beans;
         this.store = store;
         this.owner = owner;
-        locks = SpringLocks.install(store);
+        locks = SpringLocks.install(Bridge.clientOf(store));
         hasGuards = switches.hasGuards();
         if (!hasGuards) locks.turnGuardsOff();
         this.databases = databases;
@@ -101,10 +103,10 @@ final class Runners {
             return new InMemoryRunner(store, locks, settings, form, manager, advice.attribute());
         }
         List<Option> options = new ArrayList<>();
-        if (!hasGuards) options.add(SpringLocks.unguarded());
+        if (!hasGuards) options.add(Bridge.option(Options.UNGUARDED, true));
         boolean hasLevel = advice.attribute().getIsolationLevel() != TransactionDefinition.ISOLATION_DEFAULT;
         if (!hasLevel && Nesting.wantsReadCommitted(settings.method, targetClass, beans)) {
-            options.add(SpringLocks.locksAgain());
+            options.add(Bridge.option(Options.LOCKS_AGAIN, true));
         }
         Supplier<SpringLocks> ofStore = () -> owner == null || owner.isRequired() ? locks : null;
         return new GuardedRunner(databases.transactionsOf(manager), settings, form, advice, options, ofStore);

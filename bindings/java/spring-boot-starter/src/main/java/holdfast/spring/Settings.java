@@ -126,7 +126,7 @@ final class Settings {
     List<Option> onceOptions(Object[] arguments) {
         if (isTurnedOff) {
             String problem = " has no period, because its schedule never fires; to call it, give its period as every";
-            throw HoldfastException.of("HF_EINVALID", Methods.nameOf(method) + problem, null);
+            throw HoldfastException.of("HF_EINVALID", Methods.nameOf(method) + problem);
         }
         List<Option> options = new ArrayList<>(onceOptions);
         if (request != null) options.add(Option.request(request.bytes(arguments)));

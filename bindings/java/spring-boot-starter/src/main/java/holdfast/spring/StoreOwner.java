@@ -3,8 +3,8 @@ package holdfast.spring;
 
 import holdfast.HoldfastException;
 import holdfast.Option;
-import holdfast.SpringLocks;
 import holdfast.Store;
+import holdfast.internal.bridge.Bridge;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -65,14 +65,14 @@ final class StoreOwner implements BeanNameAware, DisposableBean {
 
     /** Tells whether the application has done without the store so far, so that no agent runs. */
     boolean isUnused() {
-        return !isRequired && !SpringLocks.wasUsed(store);
+        return !isRequired && !Bridge.clientOf(store).agents.wasNeeded;
     }
 
     private Store open(String url, Environment environment, Option[] options) {
         if (!url.strip().equals(ApplicationRedis.PROPERTIES)) return Store.open(url, options);
         try {
             Store opened = Store.open(new ApplicationRedis(beans, environment).url(tlsFiles), options);
-            SpringLocks.afterConnecting(opened, () -> LOG.info("The locks are kept in " + opened.url()));
+            Bridge.clientOf(opened).agents.greeting.thenRun(() -> LOG.info("The locks are kept in " + opened.url()));
             return opened;
         } catch (RuntimeException e) {
             tlsFiles.delete();

@@ -3,9 +3,12 @@ package holdfast.spring;
 
 import holdfast.HoldfastException;
 import holdfast.Option;
-import holdfast.SpringLockIn;
+import holdfast.internal.base.Work;
+import holdfast.internal.bridge.Bridge;
+import holdfast.internal.spring.transactions.SpringOnce;
+import holdfast.internal.values.Encoding;
 import java.util.List;
-import java.util.concurrent.Callable;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -36,9 +39,10 @@ record TransactionLockRunner(
     }
 
     private <T> Object runOnce(Call call, ResultForm<T> form) throws Exception {
-        Callable<T> work = () -> form.wrap().apply(runMethod(call));
-        Option[] options = call.withWait(call.onceOptions);
-        return form.unwrap().apply(SpringLockIn.onceIn(locking.dataSource(), call.key, form.codec(), work, options));
+        Work<T, Exception> work = () -> form.wrap().apply(runMethod(call));
+        Map<String, Object> options = Bridge.membersOf(call.withWait(call.onceOptions));
+        Encoding<T> encoding = Bridge.encodingOf(form.codec());
+        return form.unwrap().apply(SpringOnce.run(locking.dataSource(), call.key, encoding, work, options));
     }
 
     private Object runMethod(Call call) throws Exception {
@@ -46,6 +50,6 @@ record TransactionLockRunner(
     }
 
     private HoldfastException refusal(String problem) {
-        return HoldfastException.of("HF_ETRANSACTION", Methods.nameOf(settings.method) + " " + problem, null);
+        return HoldfastException.of("HF_ETRANSACTION", Methods.nameOf(settings.method) + " " + problem);
     }
 }

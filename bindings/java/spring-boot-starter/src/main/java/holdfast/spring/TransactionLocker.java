@@ -4,7 +4,6 @@ package holdfast.spring;
 import holdfast.HoldfastException;
 import holdfast.Jdbc;
 import holdfast.Option;
-import holdfast.SpringLockIn;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.List;
@@ -47,7 +46,7 @@ public class TransactionLocker {
     public void lockIn(Collection<String> names, Option... options) {
         if (!manager.canJoin()) {
             String text = "no transaction is open; call lockIn inside @Transactional, or give it the work";
-            throw HoldfastException.of("HF_ETRANSACTION", text, null);
+            throw HoldfastException.of("HF_ETRANSACTION", text);
         }
         translation.around(() -> manager.join(withPrefix(names), () -> null, options));
     }
@@ -72,7 +71,7 @@ public class TransactionLocker {
     @SuppressWarnings("unchecked") // only the work returns a result, or throws a checked exception
     private <T, E extends Exception> T joinOrBegin(List<String> whole, Jdbc.LockedWork<T, E> work, Option[] options)
             throws E {
-        if (manager.canJoin()) return manager.join(whole, work, SpringLockIn.withoutRetries(options));
+        if (manager.canJoin()) return manager.join(whole, work, LockingManager.withoutRetries(options));
         try {
             return (T) manager.outside(() -> manager.begin(whole, work, options));
         } catch (Exception e) {
@@ -82,7 +81,7 @@ public class TransactionLocker {
 
     private List<String> withPrefix(Collection<String> names) {
         if (names.isEmpty() || !names.stream().allMatch(StringUtils::hasLength)) {
-            throw HoldfastException.of("HF_EINVALID", "lockIn needs names that are neither null nor empty", null);
+            throw HoldfastException.of("HF_EINVALID", "lockIn needs names that are neither null nor empty");
         }
         return names.stream()
                 .map(prefixes.current()::concat)

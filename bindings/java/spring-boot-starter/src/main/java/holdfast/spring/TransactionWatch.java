@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: MIT
 package holdfast.spring;
 
-import holdfast.SpringLocks;
-import holdfast.SpringSavepoints;
 import holdfast.Store;
+import holdfast.internal.bridge.Bridge;
+import holdfast.internal.spring.locks.SpringLocks;
+import holdfast.internal.spring.thread.SpringSavepoints;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -50,7 +51,7 @@ final class TransactionWatch implements BeanPostProcessor, PriorityOrdered {
     }
 
     private void watch(Store store) {
-        SpringLocks locks = SpringLocks.install(store);
+        SpringLocks locks = SpringLocks.install(Bridge.clientOf(store));
         if (!hasGuards) locks.turnGuardsOff();
         locks.watchCompleted(() -> outer.findCompleted() != null);
         locks.watchForeign(ForeignTransactions::isOpen);

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: MIT
+package holdfast.internal.base;
+
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+
+/** The client's own threads, which never keep a JVM from exiting. */
+public final class Daemons {
+    private static final long IDLE_SECONDS = 10;
+
+    /** A logger that fails has no other place to be reported. */
+    private static final Inbox REPORTS = new Inbox("holdfast-report", failure -> {});
+
+    static {
+        REPORTS.retire(); // so it has a thread only while it has work
+    }
+
+    private Daemons() {}
+
+    /** Runs a step that calls a logger or a meter of the application, for a thread that must not wait for those. */
+    public static void report(Runnable step) {
+        REPORTS.execute(step);
+    }
+
+    public static void start(String name, Runnable task) {
+        thread(name, task).start();
+    }
+
+    /** Returns an executor that needs no shutdown, because its one thread ends when it is idle. */
+    public static ScheduledThreadPoolExecutor executor(String name) {
+        var executor = new ScheduledThreadPoolExecutor(1, task -> thread(name, task));
+        executor.setKeepAliveTime(IDLE_SECONDS, TimeUnit.SECONDS);
+        executor.allowCoreThreadTimeOut(true);
+        executor.setRemoveOnCancelPolicy(true);
+        return executor;
+    }
+
+    private static Thread thread(String name, Runnable task) {
+        Thread thread = new Thread(task, name);
+        thread.setDaemon(true);
+        return thread;
+    }
+}

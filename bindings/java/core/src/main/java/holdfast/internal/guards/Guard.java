@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: MIT
+package holdfast.internal.guards;
+
+import holdfast.HoldfastException;
+import holdfast.internal.base.Deadline;
+import holdfast.internal.counts.Refusals;
+import holdfast.internal.jdbc.Database;
+import holdfast.internal.jdbc.Savepoint;
+import holdfast.internal.jdbc.Shards;
+import holdfast.internal.jdbc.SqlErrors;
+import java.sql.Connection;
+import java.util.List;
+
+/** Sends the guard of a store's lock in a transaction that the application has begun. */
+public final class Guard {
+    private Guard() {}
+
+    public static void send(Connection connection, List<String> stamps, Deadline deadline, TakeOver takeOver) {
+        try {
+            Database database = Database.single(connection);
+            takeOver.watch(database, () -> guardEach(database, stamps, deadline, takeOver));
+        } catch (HoldfastException.Stale | HoldfastException.Busy e) {
+            Refusals.count(takeOver.tally(), e);
+            throw e;
+        } catch (HoldfastException.Retry e) {
+            throw SqlErrors.explainSnapshot(e);
+        }
+        LockedRows rows = LockedRows.of(connection);
+        if (rows != null) rows.addGuard(stamps);
+    }
+
+    /** Without a savepoint, PostgreSQL would answer a commit after a refusal with a silent rollback. */
+    private static void guardEach(Database database, List<String> stamps, Deadline deadline, TakeOver takeOver) {
+        for (String stamp : stamps.stream().sorted().toList()) {
+            if (database.isMysql) {
+                guardOnMysql(database, stamp, deadline.rest(), takeOver);
+            } else if (Shards.wraps(database.connection)) {
+                Shards.guardOnPostgresql(database, stamp, deadline.rest());
+            } else {
+                Savepoint.around(
+                        database, "SELECT holdfast_join(?, ?)", sql -> database.execute(sql, stamp, deadline.rest()));
+            }
+        }
+    }
+
+    /** A stamp needs no escaping. */
+    private static void guardOnMysql(Database database, String stamp, long wait, TakeOver takeOver) {
+        try {
+            database.send("CALL holdfast_join('" + stamp + "', " + wait + ")");
+        } catch (HoldfastException.Busy e) {
+            LockedRows rows = TakeOver.isAskedFor(e) ? LockedRows.of(database.connection) : null;
+            if (rows != null) takeOver.lookAtEnd(rows, List.of(stamp));
+            throw e;
+        }
+    }
+}

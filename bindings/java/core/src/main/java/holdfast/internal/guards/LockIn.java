@@ -1,0 +1,245 @@
+// SPDX-License-Identifier: MIT
+package holdfast.internal.guards;
+
+import holdfast.HoldfastException;
+import holdfast.internal.base.Deadline;
+import holdfast.internal.base.Utf8;
+import holdfast.internal.base.Work;
+import holdfast.internal.counts.PrefixWait;
+import holdfast.internal.counts.Refusals;
+import holdfast.internal.counts.Tally;
+import holdfast.internal.jdbc.Database;
+import holdfast.internal.jdbc.Framework;
+import holdfast.internal.jdbc.Savepoint;
+import holdfast.internal.jdbc.Shards;
+import holdfast.internal.jdbc.SqlErrors;
+import holdfast.internal.values.Mark;
+import holdfast.internal.values.Names;
+import holdfast.internal.values.Options;
+import holdfast.internal.values.Refresh;
+import java.sql.Connection;
+import java.util.Collection;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.LongConsumer;
+import java.util.stream.Stream;
+import javax.sql.DataSource;
+
+/** One request for transaction locks. Its wait begins when it is created. */
+public final class LockIn {
+    private static final int NAMES_IN_MESSAGE = 5;
+    private static final long WAIT_MAX = Integer.MAX_VALUE;
+    private static final ThreadLocal<Boolean> IS_IN_WORK = ThreadLocal.withInitial(() -> false);
+
+    /** Sorted, and without duplicates. */
+    public final List<String> digests;
+
+    private final List<String> names;
+    private final Deadline deadline;
+    /** The pool that the caller has given for take-over, or null. */
+    private final DataSource pool;
+
+    private final Tally tally;
+    private final Refresh refresh;
+
+    public LockIn(Collection<String> names, long wait, DataSource pool, Tally tally, Refresh refresh) {
+        if (names.isEmpty()) throw HoldfastException.of("HF_EINVALID", "lockIn needs the name of a lock");
+        digests = names.stream().map(LockIn::digestOf).distinct().sorted().toList();
+        this.names = List.copyOf(names);
+        deadline = Deadline.in(Math.min(wait, WAIT_MAX));
+        this.pool = pool;
+        this.tally = tally;
+        this.refresh = refresh;
+    }
+
+    public static LockIn of(Collection<String> names, Map<String, Object> terms) {
+        if (!Set.of("wait", Options.POOL, Options.REFRESH).containsAll(terms.keySet())) {
+            throw HoldfastException.of(
+                    "HF_EINVALID", "lockIn has only the options waitAtMost, refresh and takeOverThrough");
+        }
+        long wait = Database.waitOf(terms);
+        return new LockIn(names, wait, (DataSource) terms.get(Options.POOL), Tally.PROCESS, Refresh.of(terms));
+    }
+
+    private static String digestOf(String name) {
+        Names.check(name);
+        Names.checkUnreserved(name);
+        return Mark.sha256(Utf8.encode(name)).substring(0, 32);
+    }
+
+    /** A tag need only differ from the others of its session, so it spares all threads a shared SecureRandom. */
+    static String newTag() {
+        ThreadLocalRandom random = ThreadLocalRandom.current();
+        return HexFormat.of().toHexDigits(random.nextLong()) + HexFormat.of().toHexDigits(random.nextLong());
+    }
+
+    /** Tells whether the thread runs work under such a lock, in a transaction whose end Holdfast cannot see. */
+    public static boolean isInWork() {
+        return IS_IN_WORK.get();
+    }
+
+    /** Returns the milliseconds that are left of the wait. */
+    public long left() {
+        return Math.max(deadline.left(), 0);
+    }
+
+    public PrefixWait beginWait() {
+        return new PrefixWait(tally, names);
+    }
+
+    /** Locks in a transaction that Holdfast has just begun, and rolls back after any failure. */
+    public void takeFirst(LockedRows rows) {
+        take(rows, false);
+    }
+
+    /** Locks in the caller's transaction, and runs the work unless it is null. */
+    public <T, E extends Exception> T around(Connection connection, Work<T, E> work) throws E {
+        LockedRows rows = LockedRows.of(connection);
+        if (rows == null) return onBareConnection(Database.single(connection), work);
+        Framework.Managed managed = Framework.CURRENT.transactionOf(connection);
+        if (managed != null) managed.lockIn(() -> take(rows, true), refresh);
+        else take(rows, true);
+        return work == null ? null : work.run();
+    }
+
+    /** Returns whether any name is new to the transaction. */
+    private boolean take(LockedRows rows, boolean joins) {
+        if (rows.wouldWaitForOwnThread(digests)) {
+            String text = "an outer transaction of this thread holds " + this + ", so this one would wait for it in "
+                    + "vain; remove REQUIRES_NEW, or make the call after the outer transaction";
+            throw HoldfastException.of("HF_WOULD_DEADLOCK", text);
+        }
+        boolean precedesScope = !joins && rows.owner == TransactionOwner.SCOPE; // which overwrites the permission
+        LongConsumer request = rows.database.isMysql
+                ? wait -> rows.lock(digests, wait, !precedesScope)
+                : wait -> lockOnPostgresql(rows.database, null, wait, joins);
+        try {
+            if (joins) join(rows.database, rows, request);
+            else send(rows.database, rows, request);
+        } catch (HoldfastException.Retry e) {
+            if (rows.database.isMysql) rows.rollBackTo(0); // a deadlock has freed all rows
+            throw e;
+        }
+        return rows.add(digests);
+    }
+
+    private <T, E extends Exception> T onBareConnection(Database database, Work<T, E> work) throws E {
+        Permission permission = new Permission(database);
+        String tag = work == null || database.isMysql ? null : newTag();
+        LongConsumer request = database.isMysql
+                ? wait -> permission.lock(digests, List.of(), wait, work != null)
+                : wait -> lockOnPostgresql(database, tag, wait, true);
+        join(database, null, request);
+        Sweep.sometimesThrough(pool, database);
+        boolean wasInWork = isInWork();
+        try {
+            Framework.CURRENT.forgetReads(refresh);
+            if (work == null) return null;
+            IS_IN_WORK.set(true);
+            T result = work.run();
+            requireOpen(database);
+            if (database.isMysql) permission.prove(true);
+            else proveOnPostgresql(database, tag);
+            return result;
+        } catch (Throwable error) {
+            permission.revoke(error);
+            throw error;
+        } finally {
+            IS_IN_WORK.set(wasInWork);
+        }
+    }
+
+    private void requireOpen(Database database) {
+        if (!Database.call(database.connection::isClosed)) return;
+        String text = "the work under " + this + " has closed its connection or hidden its loss, so its writes may be "
+                + "lost, or may have committed; commit and close after the call";
+        throw HoldfastException.of("HF_ETRANSACTION", text);
+    }
+
+    /**
+     * The tag is null if no proof follows the work. Without a savepoint, PostgreSQL would answer the caller's commit
+     * after a timeout with a silent rollback.
+     */
+    private void lockOnPostgresql(Database database, String tag, long wait, boolean joins) {
+        String routine = tag == null ? "holdfast_lock('#holdfast-digests:" : "holdfast_begin_work('" + tag + "', '";
+        String sql = "SELECT " + routine + String.join(",", digests) + "', " + wait + ")";
+        if (!joins) database.send(sql);
+        else if (Shards.wraps(database.connection)) Shards.sendOrForbidCommit(database, () -> database.send(sql));
+        else Savepoint.around(database, sql, database::send);
+    }
+
+    private static void proveOnPostgresql(Database database, String tag) {
+        try {
+            database.sendPromptly("SELECT holdfast_end_work('" + tag + "')");
+        } catch (HoldfastException e) {
+            throw SqlErrors.explainProof(e);
+        }
+    }
+
+    /** Locks and counts the wait. An {@code Attempt} counts its own, which begins before it has a connection. */
+    private void join(Database database, LockedRows rows, LongConsumer request) {
+        PrefixWait wait = beginWait();
+        try {
+            send(database, rows, request);
+            wait.end(true);
+        } catch (RuntimeException | Error e) {
+            wait.end(e instanceof HoldfastException.Busy);
+            Refusals.count(tally, e);
+            throw e;
+        }
+    }
+
+    /** The request gets its wait. The rows are null on a bare connection. */
+    private void send(Database database, LockedRows rows, LongConsumer request) {
+        TakeOver takeOver = new TakeOver(tally, names);
+        try {
+            if (database.isMysql) sendAndLook(database, rows, takeOver, request);
+            else takeOver.watch(database, () -> request.accept(left()));
+        } catch (HoldfastException e) {
+            HoldfastException explained = explain(e, rows != null || pool != null);
+            if (explained != e) Stream.of(e.getSuppressed()).forEach(explained::addSuppressed);
+            throw explained;
+        }
+    }
+
+    private void sendAndLook(Database database, LockedRows rows, TakeOver takeOver, LongConsumer request) {
+        try {
+            request.accept(left());
+        } catch (HoldfastException e) {
+            boolean isBusy = TakeOver.isAskedFor(e);
+            // With innodb_rollback_on_timeout, a timeout comes as LK008.
+            if (!isBusy && !(left() == 0 && SqlErrors.isRefusal(e, "LK008"))) throw e;
+            boolean hasEnded = pool != null && takeOver.lookThrough(pool, database.catalog(), digests);
+            if (!hasEnded && rows != null) takeOver.lookAtEnd(rows, digests);
+            if (!hasEnded || !isBusy) throw e;
+            request.accept(Math.max(left(), TakeOver.PATIENCE));
+        }
+    }
+
+    private HoldfastException explain(HoldfastException error, boolean canLook) {
+        if (error instanceof HoldfastException.Retry retry) return SqlErrors.explainSnapshot(retry);
+        if (!(error instanceof HoldfastException.Busy)) return error;
+        String detail = ": " + SqlErrors.firstLine(error.getCause());
+        if (TakeOver.isAskedFor(error)) {
+            detail = canLook
+                    ? "; take-over ends that transaction only if it is silent: see docs/operation/take-over.md"
+                    : "; take-over needs a second connection, so give the call Option.takeOverThrough(pool)";
+        }
+        return busy(detail, error.getCause());
+    }
+
+    public HoldfastException busy(String detail, Throwable cause) {
+        String text = "another transaction holds " + this + "; try again later, or wait longer";
+        return HoldfastException.of("HF_BUSY", text + detail, cause);
+    }
+
+    @Override
+    public String toString() {
+        if (names.size() == 1) return "the lock " + names.get(0);
+        String first = String.join(", ", names.subList(0, Math.min(names.size(), NAMES_IN_MESSAGE)));
+        return "one of the locks " + first + (names.size() > NAMES_IN_MESSAGE ? ", ..." : "");
+    }
+}

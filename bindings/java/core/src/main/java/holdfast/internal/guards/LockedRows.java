@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: MIT
+package holdfast.internal.guards;
+
+import holdfast.internal.jdbc.Database;
+import holdfast.internal.jdbc.Framework;
+import holdfast.internal.jdbc.Wrappers;
+import java.sql.Connection;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+import javax.sql.DataSource;
+
+/**
+ * The rows of holdfast_guards that one transaction has locked, if Holdfast can see its end. On MySQL, they come with
+ * a {@link Permission} to write to protected tables.
+ */
+public final class LockedRows {
+    /** Those of the thread's transactions, including the suspended ones. */
+    private static final ThreadLocal<List<LockedRows>> OPEN = ThreadLocal.withInitial(ArrayList::new);
+
+    public final Database database;
+    /** The source of the connection. */
+    final DataSource dataSource;
+
+    public final Permission permission;
+    public TransactionOwner owner = TransactionOwner.CALLER;
+    /** Null unless {@link #prove} has failed, so that nothing has committed. */
+    public RuntimeException failure;
+
+    private final List<Runnable> endActions = new ArrayList<>();
+    /** The stamp of each guard, and the digest of each transaction lock. */
+    private Set<String> entries = new LinkedHashSet<>();
+
+    /** The caller must see to it that {@link #end} is called, on this thread. */
+    public LockedRows(Connection connection, DataSource dataSource) {
+        database = Database.single(connection);
+        this.dataSource = dataSource;
+        permission = new Permission(database);
+        Sweep.sometimesAfter(this);
+        OPEN.get().add(this);
+    }
+
+    /** Returns those of this connection's transaction, or null if Holdfast cannot see its end. */
+    static LockedRows of(Connection connection) {
+        LockedRows known = find(connection);
+        if (known != null) return known;
+        Connection managed = Framework.CURRENT.follow(connection);
+        return managed == null ? null : find(managed);
+    }
+
+    /** Like {@link #of}, but it returns only those that exist already. */
+    public static LockedRows find(Connection connection) {
+        for (LockedRows rows : OPEN.get()) {
+            if (Wrappers.isSame(rows.database.connection, connection)) return rows;
+        }
+        return null;
+    }
+
+    public static boolean existOnThread() {
+        return !OPEN.get().isEmpty();
+    }
+
+    /** Tells whether another transaction of this thread has locked one of these rows in the same database. */
+    boolean wouldWaitForOwnThread(List<String> digests) {
+        return OPEN.get().stream()
+                .filter(other -> other != this && other.hasAny(Set.copyOf(digests)))
+                .anyMatch(other -> other.database.address().equals(database.address()));
+    }
+
+    private boolean hasAny(Set<String> digests) {
+        return entries.stream().map(LockedRows::digestOf).anyMatch(digests::contains);
+    }
+
+    private static boolean isStamp(String entry) {
+        return entry.contains("-");
+    }
+
+    private static String digestOf(String entry) {
+        return isStamp(entry) ? entry.split("-")[1] : entry;
+    }
+
+    /** Takes transaction locks on MySQL, and gives the permission for new names if asked to. */
+    void lock(List<String> digests, long wait, boolean permits) {
+        List<String> stamps = entries.stream()
+                .filter(entry -> isStamp(entry) && digests.contains(digestOf(entry)))
+                .toList();
+        permission.lock(digests, stamps, wait, permits && !entries.containsAll(digests));
+    }
+
+    /** Notes rows that a routine has locked. Returns whether any of them is new. */
+    public boolean add(List<String> stampsOrDigests) {
+        return entries.addAll(stampsOrDigests);
+    }
+
+    /** Notes the guard of a join. */
+    void addGuard(List<String> stamps) {
+        if (database.isMysql && !entries.containsAll(stamps)) {
+            List<String> digests = stamps.stream()
+                    .map(LockedRows::digestOf)
+                    .distinct()
+                    .sorted()
+                    .toList();
+            permission.addGuard(digests, stamps);
+        }
+        add(stamps);
+    }
+
+    /** Returns the argument of {@link #rollBackTo} for a savepoint that is set now. */
+    public int count() {
+        return entries.size();
+    }
+
+    /** Forgets the later rows, which a rollback to a savepoint may have freed. */
+    public void rollBackTo(int count) {
+        if (count >= entries.size()) return;
+        entries = new LinkedHashSet<>(entries.stream().limit(count).toList());
+        permission.retain(entries);
+    }
+
+    /** The last step before the commit. After a loss, it sets {@link #failure}, and leaves nothing to commit. */
+    public void prove() {
+        if (owner == TransactionOwner.SCOPE || entries.isEmpty() || failure != null) return;
+        try {
+            if (database.isMysql) permission.prove(owner == TransactionOwner.HOLDFAST);
+            else database.requireNoFailure(true);
+        } catch (RuntimeException e) {
+            failure = e;
+            database.forbidWrites(e);
+        }
+    }
+
+    /** Like {@link #prove}, but it throws the failure. */
+    public void requireProof() {
+        prove();
+        if (failure != null) throw failure;
+    }
+
+    /** The action runs as soon as the transaction has ended, and while it still has its connection. */
+    public void atEnd(Runnable action) {
+        endActions.add(action);
+    }
+
+    /** Call it after the transaction's end, before the connection goes back to its pool. It may be repeated. */
+    public void end() {
+        if (OPEN.get().remove(this)) endActions.forEach(Runnable::run);
+        permission.revoke(null);
+    }
+}

@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: MIT
+package holdfast.internal.locks;
+
+import java.util.Map;
+
+/** Ties the exclusive locks of one store to the transactions of a framework. */
+public interface LockHooks {
+    /** Takes the lock, in place of {@link NamedLock#take}. */
+    void lock(NamedLock lock, Map<String, Object> request) throws InterruptedException;
+
+    /** Returns an error for the caller, who gets it after the unlock, or null. */
+    RuntimeException beforeUnlock(NamedLock lock);
+
+    /** Tells whether {@link #lock} has thrown this failure, which may be null, so that no unlock is due. */
+    boolean hasRefused(RuntimeException failure);
+
+    /** Runs before the application gets a grant. */
+    void afterGrant(GrantState grant);
+}

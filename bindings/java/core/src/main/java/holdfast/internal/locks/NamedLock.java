@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: MIT
+package holdfast.internal.locks;
+
+import holdfast.HoldfastException;
+import java.util.List;
+import java.util.Map;
+
+/** The inside of a {@code ThreadLock}: the steps with which the calling thread enters and leaves one name. */
+public record NamedLock(StoreClient store, String name, Mode mode) {
+    public GrantState grant() {
+        return store.holds().require(name, mode).grant;
+    }
+
+    public void enter(Map<String, Object> request) throws InterruptedException {
+        LockHooks hooks = store.hooks;
+        store.holds().failure = null;
+        try {
+            if (hooks == null || mode == Mode.READ) take(request);
+            else hooks.lock(this, request);
+        } catch (RuntimeException e) {
+            store.holds().failure = e;
+            throw e;
+        }
+    }
+
+    public void take(Map<String, Object> request) throws InterruptedException {
+        if (Thread.interrupted()) throw new InterruptedException();
+        Holds holds = store.holds();
+        Hold.Level level = Hold.Level.of(mode, request);
+        Hold hold = holds.latest(name, mode);
+        boolean hasReentered = hold != null && hold.reenter(level);
+        if (hasReentered || (store.hooks != null && holds.borrow(name, level))) {
+            CountedAcquire.countReentry(store);
+            return;
+        }
+        GrantState grant = store.acquire(mode.op, List.of(name), request);
+        holds.add(name, level, grant);
+    }
+
+    public void unlock() {
+        LockHooks hooks = store.hooks;
+        RuntimeException failure = store.holds().failure;
+        try {
+            RuntimeException refusal = hooks != null && mode != Mode.READ ? hooks.beforeUnlock(this) : null;
+            store.holds().leave(name, mode);
+            if (refusal != null) throw refusal;
+        } catch (IllegalMonitorStateException e) {
+            if (hooks == null || !hooks.hasRefused(failure)) throw withCause(e, failure);
+        } catch (HoldfastException.Lost e) {
+            throw withCause(e, failure);
+        }
+    }
+
+    /** In a finally block, the error of an unlock replaces the failure that has led to it. */
+    private static RuntimeException withCause(RuntimeException error, RuntimeException failure) {
+        if (failure != null) error.initCause(failure);
+        return error;
+    }
+
+    public boolean isLastLevel() {
+        Hold hold = store.holds().require(name, mode);
+        return hold.count(mode) == 1 && !hold.isKept();
+    }
+
+    /** Keeps the name taken beyond the last unlock. Returns the action that ends this, or null if it was kept. */
+    public Runnable keep() {
+        Holds holds = store.holds();
+        Hold hold = holds.require(name, mode);
+        if (hold.isKept()) return null;
+        hold.keep();
+        return () -> holds.stopKeeping(name, mode, hold);
+    }
+
+    public int holdCount() {
+        Hold hold = store.holds().latest(name, mode);
+        if (hold == null) return 0;
+        if (hold.grant.isHeld()) return hold.count(mode);
+        hold.abandon();
+        return 0;
+    }
+}

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: MIT
+package holdfast.internal.spring.hibernate;
+
+import holdfast.HoldfastException;
+import holdfast.internal.jdbc.SqlErrors;
+import holdfast.internal.spring.hibernate.HibernateEntity.Plural;
+import holdfast.internal.spring.thread.SpringThread;
+import holdfast.internal.values.Refresh;
+import jakarta.persistence.EntityManagerFactory;
+import jakarta.persistence.OptimisticLockException;
+import java.util.ArrayList;
+import java.util.List;
+import org.hibernate.engine.spi.SessionImplementor;
+import org.springframework.orm.ObjectOptimisticLockingFailureException;
+
+/** The conflicts of a lock. A reload would hide a new version, so the lock checks it, unless it names the class. */
+record HibernateVersions(SessionImplementor session, Refresh refresh) {
+    /** No other transaction can change a row that this one has written. */
+    boolean protects(HibernateEntity entity) {
+        return entity.persister.isVersioned() && !refresh.names(entity.object.getClass()) && !entity.isWritten();
+    }
+
+    /** With {@code @OptimisticLocking}, Hibernate can check the values in place of a version. */
+    boolean protectsByValues(HibernateEntity entity) {
+        return entity.persister.optimisticLockStyle().isAllOrDirty()
+                && !refresh.names(entity.object.getClass())
+                && !entity.isWritten();
+    }
+
+    /** Returns a check that the protected entities have kept their present versions, as through a reload. */
+    Runnable watchEntities() {
+        List<Runnable> checks = new ArrayList<>();
+        for (HibernateEntity each : HibernateEntity.loadedIn(session)) {
+            if (!protects(each)) continue;
+            Object version = each.version();
+            checks.add(() -> {
+                if (!each.isManaged() || !each.isSameVersion(version, each.version())) throw refuse(each);
+            });
+        }
+        return () -> checks.forEach(Runnable::run);
+    }
+
+    /** For an entity with an unsaved change that a rival's change collides with. */
+    RuntimeException refuseChange(HibernateEntity entity) {
+        if (protects(entity) || protectsByValues(entity)) return refuse(entity);
+        String text = entity + " was changed before the guard, from values that are stale by now";
+        return HoldfastException.of("HF_RETRY", text + SqlErrors.REPEAT + " with the guard first");
+    }
+
+    /**
+     * Forbids the commit. It gives no HF_RETRY, since a repeated method would not repeat its caller's check. The
+     * second-level cache loses the entity, or the next request would read the old values again.
+     */
+    RuntimeException refuse(HibernateEntity entity) {
+        EntityManagerFactory factory = session.getFactory();
+        String name = entity.persister.getEntityName();
+        factory.getCache().unwrap(org.hibernate.Cache.class).evictEntityData(name, entity.id);
+        String text = entity + " was loaded before the lock, and its row has been changed or deleted since; repeat the "
+                + "whole request, or load the entity under the lock. To accept a new version, name the class in the "
+                + "lock's refresh. After the request's own bulk update or delete, refresh or detach the entity";
+        return forbidCommit(new ObjectOptimisticLockingFailureException(name, entity.id, text, null));
+    }
+
+    /** For the failure of a lock's own flush, which Spring does not translate. */
+    static RuntimeException refuse(OptimisticLockException cause) {
+        return forbidCommit(new ObjectOptimisticLockingFailureException(cause.getMessage(), cause));
+    }
+
+    static RuntimeException refuseUnknown(HibernateEntity entity, Plural plural, Throwable cause) {
+        String text = "the collection " + plural.type().getRole() + " of " + entity + " differs from the database, and "
+                + "Holdfast cannot tell whether it is stale or filtered, because a native query has loaded it, or this "
+                + "version of Hibernate is unknown; load the collection under the lock";
+        return forbidCommit(HoldfastException.of("HF_ETRANSACTION", text, cause));
+    }
+
+    private static RuntimeException forbidCommit(RuntimeException refusal) {
+        if (SpringThread.canObserveEnd()) SpringThread.forbidCommit(refusal);
+        return refusal;
+    }
+}

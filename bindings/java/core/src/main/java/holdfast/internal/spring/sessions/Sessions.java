@@ -1,0 +1,184 @@
+// SPDX-License-Identifier: MIT
+package holdfast.internal.spring.sessions;
+
+import holdfast.HoldfastException;
+import holdfast.internal.base.Libraries;
+import holdfast.internal.spring.hibernate.HibernateEarlier;
+import holdfast.internal.spring.hibernate.HibernateSession;
+import holdfast.internal.spring.thread.SpringThread;
+import holdfast.internal.values.Refresh;
+import java.sql.Connection;
+import java.util.ArrayList;
+import java.util.List;
+import org.springframework.orm.jpa.EntityManagerHolder;
+import org.springframework.transaction.support.TransactionSynchronization;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+
+/**
+ * The sessions of MyBatis and JPA that Spring has bound to the calling thread. They answer reads from their caches, and
+ * delay writes. This class needs only spring-tx, and asks those libraries that the program has.
+ */
+public final class Sessions {
+    /** It marks a transaction that has a guard. Spring forgets it at the end, and during a suspension. */
+    private static final TransactionSynchronization GUARDED = new TransactionSynchronization() {
+        @Override
+        public void beforeCommit(boolean readOnly) {
+            if (!readOnly) requireCacheBypass();
+        }
+    };
+
+    private Sessions() {}
+
+    /** Keeps the sessions from answering with what they have read before the lock. */
+    public static void refresh(Refresh refresh) {
+        refresh(refresh, true);
+    }
+
+    /** For the commit of a call of this thread. It is no rival, so Hibernate alone checks the versions. */
+    public static void refreshAfterOwnCommit(Refresh refresh) {
+        refresh(refresh, false);
+    }
+
+    private static void refresh(Refresh refresh, boolean refusesConflicts) {
+        refresh.classes().forEach(Sessions::requireEntity);
+        clearQueryCaches();
+        if (!Libraries.HAS_RECENT_HIBERNATE) return;
+        HibernateSession.bound().forEach(each -> each.refresh(refresh, refusesConflicts));
+    }
+
+    /** Without a session, nothing tells whether some entity implements an interface or is mapped in XML. */
+    private static void requireEntity(Class<?> type) {
+        if (Libraries.HAS_RECENT_HIBERNATE) {
+            List<HibernateSession> sessions = HibernateSession.bound();
+            if (sessions.isEmpty() || HibernateSession.isDeclaredEntity(type)) return;
+            if (sessions.stream().anyMatch(each -> each.maps(type))) return;
+        }
+        String text = "refresh names " + type.getName() + ", which is neither an entity of JPA nor a supertype of one; "
+                + "name the entity's class, and read any other object again yourself under the lock";
+        throw HoldfastException.of("HF_EINVALID", text);
+    }
+
+    /** Notes the sessions' entities, for the retries of a call. */
+    static List<HibernateEarlier> watchEntities(Refresh refresh) {
+        if (!Libraries.HAS_RECENT_HIBERNATE) return List.of();
+        return HibernateSession.bound().stream()
+                .map(each -> each.watchEntities(refresh))
+                .toList();
+    }
+
+    /** The part of {@link #refresh} that sends nothing, and leaves entities alone. */
+    public static void clearQueryCaches() {
+        if (SpringThread.canObserveEnd()) TransactionSynchronizationManager.registerSynchronization(GUARDED);
+        if (Libraries.HAS_MYBATIS) MyBatisSessions.clearCaches();
+    }
+
+    /** Sends the changes of entities that the commit would send. */
+    public static void flushEntities() {
+        if (Libraries.HAS_RECENT_HIBERNATE) HibernateSession.bound().forEach(HibernateSession::flushBeforeCommit);
+    }
+
+    /** Tells whether each session of JPA is known to keep its connection beyond the commit. */
+    public static boolean keepConnections() {
+        if (hasUnknown()) return false;
+        return !Libraries.HAS_RECENT_HIBERNATE
+                || HibernateSession.bound().stream().allMatch(HibernateSession::keepsConnection);
+    }
+
+    /** Tells whether a session occupies a connection, as after a read under open-in-view. */
+    public static boolean occupyConnection() {
+        return Libraries.HAS_RECENT_HIBERNATE
+                && HibernateSession.bound().stream().anyMatch(HibernateSession::hasConnection);
+    }
+
+    /** Tells whether a session may have cached a value. */
+    public static boolean mayHaveRead() {
+        return (Libraries.HAS_MYBATIS && MyBatisSessions.isInUse())
+                || (Libraries.HAS_RECENT_HIBERNATE
+                        && HibernateSession.bound().stream().anyMatch(HibernateSession::hasEntities));
+    }
+
+    /** Describes the writes that the database has not seen yet. If two such lists differ, so do the writes. */
+    public static List<Object> unsentWrites() {
+        List<Object> writes = new ArrayList<>();
+        if (Libraries.HAS_MYBATIS) writes.addAll(MyBatisSessions.batches());
+        if (Libraries.HAS_RECENT_HIBERNATE) HibernateSession.bound().forEach(each -> writes.addAll(each.changes()));
+        return writes;
+    }
+
+    /** Tells whether entities have unsaved changes. */
+    static boolean haveChanges() {
+        return Libraries.HAS_RECENT_HIBERNATE
+                && HibernateSession.bound().stream().anyMatch(HibernateSession::hasUnsavedChanges);
+    }
+
+    /** Runs a commit that must not save the changes of entities. */
+    public static void withoutFlush(Runnable commit) {
+        List<Runnable> undo = new ArrayList<>();
+        try {
+            if (Libraries.HAS_RECENT_HIBERNATE) HibernateSession.bound().forEach(each -> undo.add(each.suspendFlush()));
+            commit.run();
+        } finally {
+            undo.forEach(Runnable::run);
+        }
+    }
+
+    /** Refuses a work that may have read from the second-level cache of MyBatis. */
+    static void requireCacheBypass() {
+        if (Libraries.HAS_MYBATIS) MyBatisSessions.requireCacheBypass();
+    }
+
+    /** Refuses a work that has changed entities outside its transaction. */
+    public static void requireInTransaction() {
+        if (Libraries.HAS_RECENT_HIBERNATE) HibernateSession.bound().forEach(HibernateSession::requireInTransaction);
+    }
+
+    /** Returns the session through which Spring commits the transaction, or null. */
+    public static HibernateSession committing() {
+        if (!Libraries.HAS_RECENT_HIBERNATE) return null;
+        return HibernateSession.bound().stream()
+                .filter(HibernateSession::commits)
+                .findFirst()
+                .orElse(null);
+    }
+
+    /** Returns the session that commits this connection, or null. */
+    public static HibernateSession committing(Connection connection) {
+        if (!Libraries.HAS_RECENT_HIBERNATE) return null;
+        return HibernateSession.bound().stream()
+                .filter(each -> each.commits(connection))
+                .findFirst()
+                .orElse(null);
+    }
+
+    /** Refuses a read-only transaction, whose commit would leave the changes of entities out. */
+    public static void requireWritable() {
+        if (Libraries.HAS_RECENT_HIBERNATE) HibernateSession.bound().forEach(HibernateSession::requireWritable);
+    }
+
+    private static boolean hasUnknown() {
+        int all = Libraries.HAS_SPRING_JPA
+                ? SpringThread.resources(EntityManagerHolder.class).size()
+                : 0;
+        int known = Libraries.HAS_RECENT_HIBERNATE ? HibernateSession.bound().size() : 0;
+        return all > known;
+    }
+
+    /** Refuses a provider of JPA whose caches {@link #refresh} cannot reach, or whose commit Holdfast cannot check. */
+    public static void requireKnown() {
+        if (hasUnknown()) {
+            throw HoldfastException.of(
+                    "HF_ETRANSACTION",
+                    "this provider of JPA could answer with values from before "
+                            + "the lock; use Hibernate 6.6 or later");
+        }
+        if (!Libraries.HAS_HIBERNATE_OBSERVERS && committing() != null) {
+            String text = "this Hibernate is too old for a guarded transaction; use Hibernate 6.6 or later";
+            throw HoldfastException.of("HF_ETRANSACTION", text);
+        }
+    }
+
+    static boolean isGuarded() {
+        return SpringThread.canObserveEnd()
+                && TransactionSynchronizationManager.getSynchronizations().contains(GUARDED);
+    }
+}
