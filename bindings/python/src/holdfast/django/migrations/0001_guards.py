@@ -1,17 +1,8 @@
 # SPDX-License-Identifier: MIT
-"""Creates the guards. Reversing it keeps them, because other programs may rely on their rows."""
+"""Creates the guards."""
 
-from typing import Any
-
-from django.db import migrations
-
-import holdfast
+from .._installation import Installation
 
 
-def install(apps: object, schema_editor: Any) -> None:
-    holdfast.install_guards(schema_editor.connection)
-
-
-class Migration(migrations.Migration):
-    atomic = False
-    operations = (migrations.RunPython(install, migrations.RunPython.noop),)
+class Migration(Installation):
+    dependencies = ()
