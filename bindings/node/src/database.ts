@@ -22,11 +22,6 @@ import { checkRefresh, refuseResultCache, renewObjects, type Session } from './s
 import { run } from './sql/statements';
 import { meterAtHand } from './transaction/context';
 
-/** A client of `pg`, or a connection of `mysql2` or `mariadb`. */
-export interface Connection {
-  query(sql: string): unknown;
-}
-
 /** The options of `onceIn()`. Times are in milliseconds. */
 export interface OnceInOptions {
   /** How long the work stays done. After this time, a call runs it again. By default it stays done for ever. */

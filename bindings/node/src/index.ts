@@ -9,7 +9,7 @@
  * @packageDocumentation
  */
 export type { AsJson, JsonOption, Result } from './as-json';
-export { onceIn, type Connection, type OnceInOptions } from './database';
+export { onceIn, type OnceInOptions } from './database';
 export { ErrorCode, hasCode, HoldfastError } from './error';
 export { Grant, type Work } from './grant';
 export type { Holder } from './holder';

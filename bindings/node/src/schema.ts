@@ -23,8 +23,6 @@ export interface InstallOptions {
   takeOver?: number;
 }
 
-/** Installs the guards as the call without options does, and can also turn take-over on. */
-export function installGuards(database: object, options: InstallOptions | undefined): Promise<void>;
 /**
  * Creates the guards' tables and routines in the database that has your data, or upgrades them. It keeps all rows, and
  * is safe at each start. It needs no store and no agent. Unless the schema is current, it needs the rights of the
@@ -35,9 +33,8 @@ export function installGuards(database: object, options: InstallOptions | undefi
  * @throws HoldfastError `HF_ETRANSACTION` inside a transaction, which MySQL would commit, if the account may not make a
  *   change that the schema needs, and if the schema needs a repair, as when its tables were dropped
  */
-export function installGuards(database: object): Promise<void>;
-export async function installGuards(database: object, options?: InstallOptions, list?: unknown): Promise<void> {
-  const seconds = list ? undefined : silenceOf(options); // pools.map(installGuards) passes an index and the list
+export async function installGuards(database: object, options?: InstallOptions): Promise<void> {
+  const seconds = silenceOf(options);
   const session = await outsideTransaction('installGuards', database);
   const tooOld = await askMysql(session, MYSQL_TOO_OLD);
   if (tooOld.includes('MySQL')) throw new HoldfastError('HF_EUNSUPPORTED', tooOld);

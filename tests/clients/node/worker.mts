@@ -3,7 +3,7 @@
 import { appendFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { HoldfastError, onceIn, open, type Connection, type Grant, type Store } from 'holdfast-locks';
+import { HoldfastError, onceIn, open, type Grant, type Store } from 'holdfast-locks';
 
 if (process.argv[2] === 'service') {
   await import('./service.mjs');
@@ -11,7 +11,7 @@ if (process.argv[2] === 'service') {
 }
 
 const input = createInterface({ input: process.stdin })[Symbol.asyncIterator]();
-let store: Store, grant: Grant, db: Connection, query: (sql: string) => Promise<unknown>;
+let store: Store, grant: Grant, db: object, query: (sql: string) => Promise<unknown>;
 
 async function connect(driver: string, url: string) {
   if (driver === 'mysql') {

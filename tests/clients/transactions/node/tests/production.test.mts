@@ -34,8 +34,8 @@ for (const target of targets) {
     const pool = target.isMysql ? createPool(url) : new Pool({ connectionString: url });
     t.after(() => pool.end());
     await installGuards(pool, { takeOver: 30_000 });
-    await Promise.all([pool].map(installGuards));
-    for (const wrong of [30_000, { takeover: 30_000 }, { takeOver: 30 }, { takeOver: 0 }]) {
+    await installGuards(pool);
+    for (const wrong of [0, 30_000, { takeover: 30_000 }, { takeOver: 30 }, { takeOver: 0 }]) {
       await refused(installGuards(pool, wrong as InstallOptions), 'HF_EINVALID');
     }
     const silence = target.isMysql ? 'SELECT seconds FROM holdfast_take_over' : 'SELECT holdfast_silence()';
