@@ -34,7 +34,7 @@ struct hf_uv {
     void *data; /* for the program's use */
 };
 
-static inline void hf_uv_on_readable(uv_poll_t *poll, int status, int events)
+static inline void hf__uv_on_readable(uv_poll_t *poll, int status, int events)
 {
     hf_uv *glue = (hf_uv *)poll->data;
     (void)events;
@@ -44,7 +44,7 @@ static inline void hf_uv_on_readable(uv_poll_t *poll, int status, int events)
         glue->error = status;
 }
 
-static inline void hf_uv_on_closed(uv_handle_t *handle)
+static inline void hf__uv_on_closed(uv_handle_t *handle)
 {
     hf_uv *glue = (hf_uv *)handle->data;
     if (glue->closed != NULL)
@@ -65,7 +65,7 @@ static inline int hf_uv_start(hf_uv *glue, uv_loop_t *loop, hf_client *client)
     if (glue->error != 0)
         return HF_EINVALID;
     glue->poll.data = glue;
-    glue->error = uv_poll_start(&glue->poll, UV_READABLE, hf_uv_on_readable);
+    glue->error = uv_poll_start(&glue->poll, UV_READABLE, hf__uv_on_readable);
     if (glue->error == 0)
         return HF_OK;
     uv_close((uv_handle_t *)&glue->poll, NULL);
@@ -77,7 +77,7 @@ static inline int hf_uv_start(hf_uv *glue, uv_loop_t *loop, hf_client *client)
 static inline void hf_uv_stop(hf_uv *glue, void (*closed)(hf_uv *glue))
 {
     glue->closed = closed;
-    uv_close((uv_handle_t *)&glue->poll, hf_uv_on_closed);
+    uv_close((uv_handle_t *)&glue->poll, hf__uv_on_closed);
 }
 
 #ifdef __cplusplus

@@ -145,14 +145,9 @@ bool hf__session_clean_up(hf__session *session, const char *sql)
 {
     if (hf__session_try(session, sql, NULL, 0))
         return true;
-    hf__session_cut(session);
-    return false;
-}
-
-void hf__session_cut(hf__session *session)
-{
     if (session->adapter.disconnect != NULL)
         session->adapter.disconnect(session->connection);
+    return false;
 }
 
 int hf__session_out_of_memory(hf__session *session)

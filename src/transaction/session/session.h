@@ -60,8 +60,6 @@ void hf__session_roll_back(hf__session *session);
 /* Sends a statement such as ROLLBACK. If that fails, it cuts the connection and returns false. It needs no memory. */
 bool hf__session_clean_up(hf__session *session, const char *sql);
 
-void hf__session_cut(hf__session *session);
-
 int hf__session_out_of_memory(hf__session *session);
 
 #endif

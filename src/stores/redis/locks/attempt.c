@@ -119,8 +119,8 @@ static void set_wait(hf__operation *op, int64_t left_ms, int listen_on)
         polls = 0;
     }
     request->verdict.again_ms = again_ms;
-    write_cookie(op, hf__redis_cookie_make_polling(plain ? HF__LISTEN_OWN : (enum hf__listen_on)(listen_on & 3),
-                                                   op->seen, polls));
+    write_cookie(op,
+                 hf__redis_cookie_make(plain ? HF__LISTEN_OWN : (enum hf__listen_on)(listen_on & 3), op->seen, polls));
 }
 
 /* Reports a grant as a refusal. The waiter's next attempts renew it, and its release removes it. */

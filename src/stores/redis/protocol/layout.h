@@ -85,14 +85,9 @@ enum hf__listen_on {
 /* The cookie also counts how often in a row the waiter had to poll (0 to 15). This flag says that an attempt was sent
  * more than once, so a copy may arrive after the claim's release. */
 #define HF__REDIS_COOKIE_REPEATED INT64_C(64)
-static inline int64_t hf__redis_cookie_make_polling(enum hf__listen_on listen_on, int64_t seen, int polls)
+static inline int64_t hf__redis_cookie_make(enum hf__listen_on listen_on, int64_t seen, int polls)
 {
     return seen << 7 | (int64_t)polls << 2 | (int64_t)listen_on;
-}
-
-static inline int64_t hf__redis_cookie_make(enum hf__listen_on listen_on, int64_t seen)
-{
-    return hf__redis_cookie_make_polling(listen_on, seen, 0);
 }
 
 static inline enum hf__listen_on hf__redis_cookie_listen_on(int64_t cookie)

@@ -441,8 +441,7 @@ static void parse_master(sentinel_peer *peer, const redisReply *reply)
     peer->new_info = (hf__sentinel_info){.quorum = number(reply, "quorum"),
                                          .replicas = number(reply, "num-slaves"),
                                          .others = number(reply, "num-other-sentinels"),
-                                         .down_after_ms = number(reply, "down-after-milliseconds"),
-                                         .failover_timeout_ms = number(reply, "failover-timeout")};
+                                         .down_after_ms = number(reply, "down-after-milliseconds")};
     if (flags != NULL && is_text(flags))
         hf__name_show(flags->str, flags->len, peer->new_info.flags, sizeof peer->new_info.flags);
 }

@@ -28,7 +28,7 @@ typedef struct hf__sentinel hf__sentinel;
 /* Details that a Sentinel reports about the master. */
 typedef struct hf__sentinel_info {
     int64_t quorum, replicas, others; /* others: the number of other Sentinels that it knows */
-    int64_t down_after_ms, failover_timeout_ms;
+    int64_t down_after_ms;
     char    flags[64]; /* "master", "master,s_down,o_down" */
 } hf__sentinel_info;
 

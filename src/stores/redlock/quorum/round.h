@@ -61,9 +61,4 @@ void hf__round_count_vote(hf__server_request *sub, uint8_t vote);
 /* Reports that too few servers replied, with each server's result. The caller holds the mutex. */
 int hf__round_no_quorum(hf__round *round, const char *what, hf_error *err);
 
-static inline hf__round *hf__round_of(hf_request *request)
-{
-    return ((hf__server_request *)request->owner)->round;
-}
-
 #endif
