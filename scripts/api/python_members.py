@@ -139,6 +139,8 @@ def main() -> None:
     for name, kind in sorted(used.items()):
         if kind not in public:
             print(*class_lines(name, kind, public), sep="\n")
+    sources = "".join(file.read_text() for file in SOURCE.rglob("*.py"))
+    print("# defaults", *sorted(re.findall(r"^DEFAULT_\w+ = \w+", sources, re.M)), sep="\n")
 
 
 main()
