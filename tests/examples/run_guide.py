@@ -46,8 +46,8 @@ SCHEME = URL.partition(":")[0]
 PAGES = ["guide/tutorial.md", "guide/shell.md", "guide/recipes.md", "guide/migration.md", "guide/jobs.md",
          "operation/README.md", "operation/troubleshooting.md"]
 # The first two forms check only the text of these pages.
-PROSE_PAGES = ["guide/concepts.md", "guide/c.md", "../examples/c.md", "reference/guards.md", "../src/transaction/statements.md",
-               "reference/errors.md", "reference/metrics.md"]
+PROSE_PAGES = ["guide/concepts.md", "guide/c.md", "../examples/c.md", "reference/guards.md",
+               "../src/transaction/statements.md", "reference/errors.md", "reference/metrics.md"]
 STORE_PAGES = {"mysql": "databases", "postgresql": "databases", "redis-sentinel": None, "redis-cluster": None}
 CASE = os.environ.get("HF_CASE", "")
 
