@@ -10,7 +10,7 @@ make test           runs the short tests, on a real server of each store
 make test-all       runs all tests of the library and the command
 make check T=NAME   runs any suite: go, spring, tsan, or a source folder such as redis/pubsub
 make faults T=NAME  runs a long trial with faults: torture, sweep, bank
-make bench T=NAME   runs a benchmark: sqlite, redis, peers
+make bench T=NAME   runs a benchmark: sqlite, redis, features
 make lint           checks the format, the layers and the man pages, and runs the linters
 make coverage       prints which share of each folder's lines the tests reach
 

@@ -1,4 +1,4 @@
-# The programs that the scripts of peers/ drive. The other benchmark is the command's: cli/bench.
+# The programs that the benchmarks drive. The command has a benchmark of its own, in cli/bench.
 function(peers_program name)
   cmake_parse_arguments(PARSE_ARGV 1 P "" "" LINK)
   list(TRANSFORM P_UNPARSED_ARGUMENTS PREPEND peers/c/)
@@ -9,25 +9,20 @@ endfunction()
 
 peers_program(delay_proxy delay_proxy.c)
 
-# The agents of peers.py link agent.c, and those of service.py and sale.py link orders.c.
-peers_program(agent_holdfast agent.c holdfast.c LINK Holdfast::holdfast)
-peers_program(agent_in_sequence agent.c in_sequence.c LINK Holdfast::holdfast)
-peers_program(agent_flock agent.c flock.c)
+# The agents of service.py and sale.py.
 peers_program(orders_holdfast orders.c orders_holdfast.c LINK Holdfast::holdfast)
-
-pkg_check_modules(BENCH_HIREDIS IMPORTED_TARGET hiredis)
-if(BENCH_HIREDIS_FOUND)
-  peers_program(agent_redis agent.c bare.c LINK PkgConfig::BENCH_HIREDIS)
-endif()
-if(NGHTTP2_FOUND)
-  peers_program(agent_etcd agent.c bare_etcd.c LINK holdfast_objects)
-  target_include_directories(peers_agent_etcd PRIVATE ${PROJECT_SOURCE_DIR}/src)
-endif()
 if(MARIADB_FOUND)
-  peers_program(agent_mysql agent.c rows.c by_hand_mysql.c LINK PkgConfig::MARIADB)
   peers_program(orders_mysql orders.c orders_by_hand.c by_hand_mysql.c LINK PkgConfig::MARIADB)
 endif()
 if(POSTGRES_FOUND)
-  peers_program(agent_postgresql agent.c rows.c by_hand_postgresql.c LINK PkgConfig::POSTGRES)
   peers_program(orders_postgresql orders.c orders_by_hand.c by_hand_postgresql.c LINK PkgConfig::POSTGRES)
+endif()
+
+add_executable(release_pairs release/pairs.c)
+target_link_libraries(release_pairs PRIVATE Holdfast::holdfast)
+
+# features/build links this driver against the checkout that is measured. Here it is only compiled, and so checked.
+if(MARIADB_FOUND AND POSTGRES_FOUND)
+  add_library(features_driver OBJECT features/drivers/driver.c)
+  target_link_libraries(features_driver PRIVATE Holdfast::holdfast PkgConfig::MARIADB PkgConfig::POSTGRES)
 endif()

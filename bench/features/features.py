@@ -29,7 +29,7 @@ from table import FEATURES, LANGUAGES, STORES, Feature, Task
 
 HERE = Path(__file__).resolve().parent
 CROWD_FACTOR = 4  # a round of the crowd is that much longer, since its callers take time to start and to end
-JVM_FACTOR = 10  # in Java, the first warm-up of an operation, and each of the crowd, is that much longer
+JVM_FACTOR = 20  # the first warm-up of an operation in Java is that much longer
 
 Sample = tuple[float, float]  # the milliseconds and the requests of one call
 
@@ -43,13 +43,13 @@ def parse_options() -> argparse.Namespace:
     add("--distance", nargs="+", choices=DISTANCES, default=DISTANCES)
     add("--feature", nargs="+", default=[""], metavar="WORD", help="only the features whose titles begin like this")
     add("--rounds", type=int, default=3, help="for each cell, after one to warm up (default: 3)")
-    add("--ms", type=int, default=30, help="the length of a round, which has at least one call (default: 30)")
+    add("--ms", type=int, default=25, help="the length of a round, which has at least one call (default: 25)")
     add("--quick", action="store_true", help="only see that all works: one short round, and few listings")
     add("--checkout", type=Path, metavar="FOLDER", help="measure this checkout; its build/ must have the wheel")
     add("--built", action="store_true", help="use the drivers that an earlier run has built")
     add("--save", type=Path, metavar="FILE", help="write each cell to this file, as a line of JSON")
-    add("--before", type=Path, metavar="FILE", help="show the saved cells of an earlier run beside the new ones")
-    add("--show", type=Path, metavar="FILE", help="print these saved cells, and measure nothing")
+    add("--before", type=Path, nargs="+", default=[], metavar="FILE", help="show these saved cells beside the new ones")
+    add("--show", type=Path, nargs="+", metavar="FILE", help="only print saved cells; a later file's cell wins")
     options = parser.parse_args()
     options.features = [feature for feature in FEATURES if feature.title.startswith(tuple(options.feature))]
     if not options.features:
@@ -69,22 +69,7 @@ class Driver:
     """The program of one language. It lives for the whole run, so that a JVM keeps its compiled code."""
 
     def __init__(self, language: str, options: argparse.Namespace) -> None:
-        folder, peers = options.folder, options.build / "interop"
-        classes = f"{folder}/java:{folder}/clients/java/classes:{folder}/clients/java/jars/*:{peers}/redisson/jars/*"
-        argv = {
-            "c": [f"{folder}/c"],
-            "command": [sys.executable, "-B", f"{HERE}/drivers/command.py"],
-            "python": [sys.executable, "-B", f"{HERE}/drivers/library.py"],
-            "java": ["java", "-Xmx256m", "-XX:+UseSerialGC", "-cp", classes, "Driver"],
-            "go": [f"{folder}/go/driver"],
-            "node": ["node", f"{folder}/clients/node/driver.mjs"],
-        }[language]
-        variables = {
-            "HOLDFAST_AGENT": f"{options.measured}/cli/holdfast",
-            "PYTHONPATH": f"{folder}/python",
-            "NODE_PATH": f"{peers}/node-redlock/node_modules",
-        }
-        self.agent = Agent(argv, "memory: -", folder / f"{language}.log", variables)
+        self.agent = Agent([options.folder / f"{language}-driver"], "memory: -", options.folder / f"{language}.log")
         self.agent.request("close")
         self.language, self.warm = language, set[str]()
 
@@ -96,7 +81,7 @@ class Driver:
 
     def warm_up(self, task: Task, ms: int) -> int:
         """Returns the number of calls."""
-        if self.language == "java" and (task.operation not in self.warm or task.callers > 1):
+        if self.language == "java" and task.operation not in self.warm:
             ms *= JVM_FACTOR
         self.warm.add(task.operation)
         return self.repeat(task, ms)[0]
@@ -219,13 +204,13 @@ def measure_all(options: argparse.Namespace) -> list[Cell]:
     return cells
 
 
-def load(file: Path) -> list[Cell]:
-    return [Cell(**json.loads(line)) for line in file.read_text().splitlines()]
+def load(files: list[Path]) -> list[Cell]:
+    return [Cell(**json.loads(line)) for file in files for line in file.read_text().splitlines()]
 
 
 def main() -> None:
     options = parse_options()
-    before = load(options.before) if options.before else []
+    before = load(options.before)
     report.print_all(load(options.show) if options.show else measure_all(options), before)
 
 

@@ -93,14 +93,17 @@ def in_filled_store(fill: int) -> list[Feature]:
         Feature(f"list of {fill:,} locks", Task("list-locks", yields=fill), languages=listers, fill=fill),
         Feature(f"list of {fill:,} marks", Task("list-marks", yields=fill), languages=listers, fill=fill),
         Feature(f"list of {fill // 10:,} jobs", Task("list-jobs", yields=fill // 10), languages=listers, fill=fill),
+        Feature(f"top of {fill:,} locks", Task("top", yields=fill), languages=("command",), fill=fill),
+        Feature(f"metrics of {fill:,} locks", Task("metrics", yields=fill), languages=("command",), fill=fill),
     ]
 
 
 NEW = "{cell}+"
 RESULTS = {"50 B": 50, "5 kB": 5000, "50 kB": 50_000}
 FEATURES = [
-    *(Feature(kind, Task(kind), lock_peer) for kind in ("mutex", "fair", "reader", "writer", "semaphore")),
+    # The crowd is first, since its many calls warm up the compilers of Java and Node.
     Feature("crowd of 64 callers", Task("mutex", name=NEW, callers=64), peer_on_redis, LIBRARIES),
+    *(Feature(kind, Task(kind), lock_peer) for kind in ("mutex", "fair", "reader", "writer", "semaphore")),
     Feature("hand-over", Task("mutex"), peer_on_redis, LIBRARIES),
     *(Feature(f"set of {n}", Task("set", n), lock_peer, LIBRARIES) for n in (10, 100)),
     *(Feature(f"re-entry, {n} deep", Task("reenter", n), peer_on_redis, ("c", "python", "java")) for n in (1, 10)),

@@ -2,13 +2,6 @@
 """Starts and drives agents. An agent wraps one lock library and reads one command per line from standard input.
 
     open URL                                opens a client; replies with the library's version
-    pairs NAME MS                           acquires and releases NAME for MS; replies: ok COUNT NANOSECONDS
-    reenter NAME MS                         the same while holding NAME; "none" if the lock is not re-entrant
-    hold PREFIX COUNT                       acquires PREFIX/0, PREFIX/1, ... and keeps them
-    free x                                  releases those locks
-    turns NAME THREADS COUNT HOLD_US PAUSE_US
-                                            THREADS owners each acquire NAME COUNT times, hold it, and pause;
-                                            replies: ok IN:OUT IN:OUT ... (wall time, nanoseconds)
     orders PREFIX THREADS MS                THREADS threads acquire and release new names for MS, each at least once;
                                             replies: ok COUNT NANOSECONDS FAILED LOST (-1 if it holds no other locks)
     sale PREFIX THREADS WARM_UP_MS MS NAMES
@@ -16,8 +9,7 @@
                                             pick the nth name with the weight 1/n (Zipf). Grants are counted for MS;
                                             replies: ok COUNT FAILED LONGEST_WAIT_NS
 
-`reenter`, `hold` and `free` reply like `pairs`. After an error, the agent replies "failed TEXT" and exits.
-Only the agents in Java and Go and c/orders.c know `sale`. These and the one in Node know `orders`.
+After an error, the agent replies "failed TEXT" and exits. The drivers of ../features have commands of their own.
 """
 import contextlib
 import os
@@ -53,24 +45,20 @@ class Agent:
             raise Failed("the agent has ended") from error
 
     def receive(self):
-        """Returns the words after "ok", or None if the library lacks the feature. Kills the agent on a timeout."""
+        """Returns the words after "ok". Kills the agent on a timeout."""
         timer = threading.Timer(TIMEOUT_S, self.process.kill)
         timer.start()
         try:
             words = self.process.stdout.readline().split()
         finally:
             timer.cancel()
-        if not words or words[0] not in ("ok", "none"):
+        if not words or words[0] != "ok":
             raise Failed(" ".join(words[1:]) or f"the agent exited or hung for {TIMEOUT_S} s (see {self.log.name})")
-        return words[1:] if words[0] == "ok" else None
+        return words[1:]
 
     def request(self, *words):
         self.send(*words)
         return self.receive()
-
-    def resident_bytes(self):
-        with open(f"/proc/{self.process.pid}/smaps_rollup", encoding="ascii") as rows:
-            return next(int(row.split()[1]) * 1024 for row in rows if row.startswith("Rss:"))
 
     def close(self):
         with contextlib.suppress(BrokenPipeError):

@@ -1,12 +1,8 @@
 # SPDX-License-Identifier: MIT
-"""The servers of bench/peers: their start, version, request count and round-trip time, and the delaying proxy."""
+"""The benchmarks' servers: their start, version and request count, and the delaying proxy."""
 import contextlib
-import os
-import re
 import socket
-import statistics
 import subprocess
-import time
 from collections.abc import Iterator
 from pathlib import Path
 from urllib.parse import urlsplit
@@ -41,29 +37,6 @@ class Redis:
 
     OWN_REQUESTS = 1  # reading the counter is itself a request
 
-    def trip_us(self):
-        with socket.create_connection(("127.0.0.1", self.port)) as sock:
-            sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            return trips_us(lambda: (sock.sendall(b"PING\r\n"), sock.recv(64)))
-
-
-class ZooKeeper:
-    def __init__(self, url):
-        self.port = int(url.removeprefix("zookeeper://").split("/")[0].rsplit(":", 1)[1])
-        self.about = f"ZooKeeper {self.metric('zk_version').split('-')[0]}, one server"
-
-    def metric(self, key):
-        rows = query(self.port, b"mntr").splitlines()
-        return next(row.split("\t", 1)[1] for row in rows if row.startswith(key + "\t"))
-
-    def requests(self):
-        return int(self.metric("zk_packets_received"))
-
-    OWN_REQUESTS = 1
-
-    def trip_us(self):
-        return trips_us(lambda: query(self.port, b"ruok"))
-
 
 class Database:
     """Counts statements with the database's own client. PostgreSQL has pg_stat_statements only if it is durable."""
@@ -89,12 +62,6 @@ class Database:
         return int(self.run(self.counter).split()[-1])
 
 
-def pin_redis(url: str, cores: set[int]) -> None:
-    """Confines every server of the URL to these cores."""
-    for port in re.findall(r":(\d+)", url):
-        os.sched_setaffinity(int(Redis(f"redis://127.0.0.1:{port}").info("process_id")), cores)
-
-
 @contextlib.contextmanager
 def private(build: Path | str, store: str, fsync: bool, folder: Path) -> Iterator[str]:
     """Yields the URL of a new server."""
@@ -115,12 +82,3 @@ def delayed(proxy: str, port: int, delay_us: int, sleep: bool = False) -> Iterat
                 raise SystemExit("the proxy ended during the measurement")
         finally:
             process.kill()
-
-
-def trips_us(trip):
-    took = []
-    for _ in range(200):
-        began = time.perf_counter_ns()
-        trip()
-        took.append((time.perf_counter_ns() - began) / 1000)
-    return statistics.median(took)

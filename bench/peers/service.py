@@ -42,7 +42,7 @@ HERE = Path(__file__).resolve().parent
 STORES = ["postgresql", "mysql", "redis", "zookeeper", "etcd", "sqlite"]
 OURS, BASELINE, ROWS = "Holdfast", "Holdfast, baseline", "INSERT and DELETE"
 CURATOR = ["curator-recipes", "curator-framework", "curator-client", "zookeeper", "guava", "slf4j-nop", "slf4j-api"]
-FETCHED = {"postgresql": "spring", "mysql": "spring", "redis": "redisson", "etcd": "go-locks"}
+FETCHED = {"postgresql": "spring", "mysql": "spring", "redis": "redisson", "etcd": "etcd-mutex"}
 
 # The seconds of one measurement. Holdfast's overload lasts as long as its lease, so that a late renewal loses a lock.
 WARM_UP_S, WARM_UP_JAVA_S = 0.2, 2.0
@@ -115,7 +115,7 @@ def peers(options: argparse.Namespace, store: str) -> list[Library]:
         return [java(options, "Curator", "CuratorAgent", jars, None)]
     path, absent = options.build / "interop" / FETCHED[store], absence(options, FETCHED[store])
     if store == "etcd":
-        return [Library("etcd's mutex", [f"{path}/agent", "etcd"], absent=absent)]
+        return [Library("etcd's mutex", [f"{path}/agent"], absent=absent)]
     if store == "redis":
         return [java(options, "Redisson", "RedissonAgent", f"{path}/jars/*", absent)]
     by_hand = f"{options.build}/bench/peers/peers_orders_{store}"

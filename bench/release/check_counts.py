@@ -25,7 +25,7 @@ EXPECTED = {
 def main(build: Path, store: str) -> None:
     today = Version(build, build / "transactions")
     with started(store, build) as server:
-        in_c = count(partial(Pairs, build / "bench/peers/peers_agent_holdfast", today), server)
+        in_c = count(partial(Pairs, build / "bench/release_pairs", today), server)
         through_agent = count(partial(AgentPairs, today), server)
     if not in_c == through_agent == EXPECTED[store]:
         sys.exit(f"a pair on {store} should have {EXPECTED[store]}, but has {in_c}, and {through_agent} in the agent")

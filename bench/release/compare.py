@@ -8,7 +8,6 @@ The store "mysql" is MariaDB, or the server that $HF_MYSQLD names.
 """
 
 import argparse
-import shutil
 import subprocess
 import sys
 from collections.abc import Callable, Iterator, Sequence
@@ -23,6 +22,7 @@ from subjects import AgentPairs, LanguagePairs, Pairs, Subject, Transactions, Ve
 ROOT = Path(__file__).resolve().parents[2]
 LAST_RELEASE = "4b9d03d4"
 STORES = ["sqlite", "redis", "redlock", "postgresql", "pgbouncer", "mysql", "etcd", "zookeeper"]
+LANGUAGES = ["go", "node", "java", "python"]
 
 Start = Callable[[Version, str], Subject]
 
@@ -46,12 +46,10 @@ def parse_options() -> argparse.Namespace:
     return parser.parse_args()
 
 
-def build_languages(version: Version, source: Path) -> None:
+def build_languages(version: Version, source: Path, build: Path) -> None:
     run = partial(subprocess.run, check=True, stdout=sys.stderr)
-    run([ROOT / "bench/peers/clients/build", version.workers, source])
     run(["make", "-C", source, "wheel", f"BUILD={version.build}"])
-    (wheel,) = version.build.glob("wheel/*.whl")
-    shutil.unpack_archive(wheel, version.workers / "clients/python", "zip")
+    run([ROOT / "bench/features/build", build, source, version.build, version.workers / "features", *LANGUAGES])
 
 
 def build_versions(options: argparse.Namespace) -> list[Version]:
@@ -64,17 +62,17 @@ def build_versions(options: argparse.Namespace) -> list[Version]:
         subprocess.run([script, today.workers / language], check=True)
         subprocess.run([script, release.workers / language, source], check=True)
     if options.languages and not options.built:
-        build_languages(today, ROOT)
-        build_languages(release, source)
+        build_languages(today, ROOT, options.build)
+        build_languages(release, source, options.build)
     return [today, release]
 
 
 def rows_of(store: str, options: argparse.Namespace) -> Iterator[tuple[str, Start]]:
-    yield "pair", partial(Pairs, options.build / "bench/peers/peers_agent_holdfast")
+    yield "pair", partial(Pairs, options.build / "bench/release_pairs")
     if store == "redis":
         yield "pair through the agent", AgentPairs
-        for language in ("Go", "Node", "Java", "Python") if options.languages else ():
-            yield f"pair in {language}", partial(LanguagePairs, language)
+        for language in LANGUAGES if options.languages else ():
+            yield f"pair in {language.capitalize()}", partial(LanguagePairs, language)
     for worker in options.workers if store in ("postgresql", "mysql") else ():
         yield f"plain transaction, {worker}", partial(Transactions, worker, "unguarded")
         yield f"guarded transaction, {worker}", partial(Transactions, worker, "transact")

@@ -71,15 +71,15 @@ def count(start: Callable[[str], Subject], server: Server) -> Counts:
     with closing(Counter(server.url)) as counter, closing(start(counter.url)) as subject:
         subject.repeat(WARM_UP)
         counter.messages.clear()
-        subject.repeat(COUNTED)
+        operations = subject.repeat(COUNTED)
         _, requests, statements = map(sum, zip(*counter.messages, strict=True))
-    return Counts(round(requests / COUNTED), round(statements / COUNTED))
+    return Counts(round(requests / operations), round(statements / operations))
 
 
-def time_round(subject: Subject, server: Server, operations: int) -> Times:
+def time_round(subject: Subject, server: Server, times: int) -> Times:
     pid = server.pid or subject.process.pid
     before, began_ns = processor_ns(pid), time.monotonic_ns()
-    subject.repeat(operations)
+    operations = subject.repeat(times)
     elapsed_ns = time.monotonic_ns() - began_ns
     spent_ns = sum(ns - before.get(process, 0) for process, ns in processor_ns(pid).items())
     return Times(spent_ns / operations / 1000, elapsed_ns / operations / 1000)

@@ -30,14 +30,16 @@ class Subject(ABC):
         self._watchdog.start()
 
     @abstractmethod
-    def repeat(self, times: int) -> None: ...
+    def repeat(self, times: int) -> int:
+        """Returns the number of operations that it has done."""
 
-    def ask(self, request: str, success: str = "ok") -> None:
+    def ask(self, request: str, success: str = "ok") -> str:
         assert self.process.stdin and self.process.stdout
         print(request, file=self.process.stdin, flush=True)
         reply = next((line for line in self.process.stdout if line not in ("ready\n", "began\n")), "")
         if not reply.startswith(success):
             raise SystemExit(f"{self.process.args!r} has answered {request!r} with {reply!r}")
+        return reply
 
     def close(self) -> None:
         self.process.communicate()
@@ -49,14 +51,15 @@ class Pairs(Subject):
 
     def __init__(self, program: Path, version: Version, url: str) -> None:
         library = version.build / "src"
-        super().__init__(program, LD_LIBRARY_PATH=str(library))
-        self.ask(f"open {url}")
+        super().__init__(program, url, uuid.uuid4().hex, LD_LIBRARY_PATH=str(library))
+        self.repeat(0)
         is_own = program.is_relative_to(version.build)
         if not is_own and f"{library}/libholdfast" not in Path(f"/proc/{self.process.pid}/maps").read_text():
             raise SystemExit(f"{program} has not loaded the library in {library}; use a build that is not static")
 
-    def repeat(self, times: int) -> None:
-        self.ask(f"turns {self.name} 1 {times} 0 0")
+    def repeat(self, times: int) -> int:
+        self.ask(str(times))
+        return times
 
 
 class AgentPairs(Subject):
@@ -70,27 +73,21 @@ class AgentPairs(Subject):
         self.ask(json.dumps({"id": number, **request}), f'{{"id":{number},"status":"HF_OK"')
         return number
 
-    def repeat(self, times: int) -> None:
+    def repeat(self, times: int) -> int:
         for _ in range(times):
             self._call(op="release", of=self._call(op="mutex", names=[self.name]))
+        return times
 
 
 class LanguagePairs(Subject):
-    """Today's program in a language, on the version's package and agent."""
+    """Today's driver of bench/features, on the version's package and agent. It runs for a millisecond for each time."""
 
     def __init__(self, language: str, version: Version, url: str) -> None:
-        here, clients = Path(__file__).parent, version.workers / "clients"
-        argv = {
-            "Go": [f"{clients}/bench/agent", "holdfast"],
-            "Node": ["node", f"{here.parent}/peers/node/agent.js", f"{clients}/node/agent.mjs"],
-            "Java": ["java", "-XX:+UseSerialGC", "-cp", f"{clients}/java/classes:{clients}/bench", "HoldfastAgent"],
-            "Python": ["python3", f"{here}/python_pairs.py"],
-        }[language]
-        super().__init__(*argv, HOLDFAST_AGENT=f"{version.build}/cli/holdfast", PYTHONPATH=f"{clients}/python")
-        self.ask(f"open {url}")
+        super().__init__(version.workers / f"features/{language}-driver")
+        self.ask(f"open {url} -")
 
-    def repeat(self, times: int) -> None:
-        self.ask(f"turns {self.name} 1 {times} 0 0")
+    def repeat(self, times: int) -> int:
+        return int(self.ask(f"run mutex {self.name} 1 1 {times} -").split()[1])
 
 
 def run_sql(url: str, sql: str) -> None:
@@ -113,7 +110,8 @@ class Transactions(Subject):
         self._command = command
         self.ask("install")
 
-    def repeat(self, times: int) -> None:
+    def repeat(self, times: int) -> int:
         work = "sql=UPDATE account SET balance = balance + 1 WHERE id = 'a'"
         for _ in range(times):
             self.ask("\t".join([self._command, f"name={self.name}", f"key={uuid.uuid4().hex}", "result=paid", work]))
+        return times

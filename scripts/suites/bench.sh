@@ -20,23 +20,13 @@ bench_redis() {
 bench_release() {
     need tests
     PATH=$(scripts/tools/client-tools)
+    [[ " $* " != *" --languages "* ]] || need_peers redisson node-redlock
     python3 -B bench/release/compare.py "$build" "$@"
-}
-
-# The views of each store with a million marks, against a thousand.
-bench_marks() {
-    need tests
-    python3 -B bench/costs/marks.py "$build" "$@"
 }
 
 # The cost of a guard.
 bench_guards() {
     with_wheel tests/faults/bank/cost.py "$@"
-}
-
-# What a protected table costs the server.
-bench_protection() {
-    with_wheel bench/costs/protection.py "$@"
 }
 
 # ---- Beside what a user would take instead ----
@@ -46,16 +36,6 @@ bench_features() {
     need spring tests wheel
     need_peers redisson node-redlock
     bench/features/run "$build" "$@"
-}
-
-# Other lock libraries. Without options, it also runs service, sale and clients.
-bench_peers() {
-    need tests
-    bench/peers/run "$build" --json "$build/peers.json" "$@"
-    [ $# -eq 0 ] || return 0
-    bench_service "$@"
-    bench_sale "$@"
-    bench_clients "$@"
 }
 
 # A service that locks a new name for each order, on distant servers.
@@ -68,21 +48,6 @@ bench_service() {
 bench_sale() {
     need tests
     bench/peers/sale.py "$build" "$@"
-}
-
-# The clients for Go, Node and Java, beside redsync, node-redlock and Redisson.
-bench_clients() {
-    need spring tests
-    PATH=$(scripts/tools/client-tools)
-    need_peers redisson node-redlock go-locks
-    bench/peers/clients/run "$build" "$@"
-}
-
-# The Python package beside redis-py.
-bench_python() {
-    need tests wheel
-    scripts/tools/with-wheel "$build" "$build/tests/lib/with_store" redis \
-        python bindings/python/bench/bench.py @URL@ "$@"
 }
 
 # The settlement in Spring beside the same with Redisson.

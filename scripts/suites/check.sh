@@ -69,9 +69,11 @@ check_schema_tools() {
 
 # That the benchmarks run. Their times are not judged.
 check_bench() {
-    need tests
+    need spring tests wheel
+    need_peers redisson node-redlock
     bench/run "$build" sqlite
     bench/run "$build" redis server
+    bench/features/run "$build" --quick
 }
 
 # ---- The other languages (ARGS=--quick runs the part that the gate runs) ----
@@ -144,7 +146,6 @@ check_bank() {
     with_wheel tests/faults/bank/cost.py --rounds 20 --rows 100
     with_wheel tests/faults/bank/web.py --databases postgresql --rounds 3
     with_wheel tests/faults/bank/cancel.py --databases postgresql mysql sqlite --transactions 50
-    with_wheel bench/costs/protection.py --rounds 1
 }
 
 # ---- Other versions, which micromamba fetches (ARGS names the version) ----

@@ -7,7 +7,6 @@ import base64
 import contextlib
 import http.client
 import json
-import os
 import socket
 import sqlite3
 import struct
@@ -39,10 +38,6 @@ class Store:
     def copy_template(self, numbers: range) -> None:
         raise NotImplementedError
 
-    def size(self) -> int:
-        """The bytes in the resource that limits this store."""
-        raise NotImplementedError
-
 
 class Sqlite(Store):
     def copy_template(self, numbers: range) -> None:
@@ -50,10 +45,6 @@ class Sqlite(Store):
             row = db.execute("SELECT * FROM holdfast_mark WHERE name = ?", [TEMPLATE.encode()]).fetchone()
             db.executemany(f"INSERT INTO holdfast_mark VALUES ({','.join('?' * len(row))})",
                            ((name_of(number).encode(), *row[1:]) for number in numbers))
-
-    def size(self) -> int:
-        with contextlib.closing(sqlite3.connect(self.parts.path, timeout=60)) as db:
-            return db.execute("SELECT page_count * page_size FROM pragma_page_count, pragma_page_size").fetchone()[0]
 
 
 class Database(Store):
@@ -82,13 +73,6 @@ class Database(Store):
             self.query(f"INSERT INTO {table} (name, {columns}) SELECT {name}, {columns} FROM {table}, {rows}"
                        f" WHERE name = '{TEMPLATE}'")
 
-    def size(self) -> int:
-        if self.parts.scheme != "mysql":
-            return int(self.query("ANALYZE; SELECT pg_total_relation_size('holdfast_mark')"
-                                  " + pg_total_relation_size('holdfast_lock')"))
-        return int(self.query("ANALYZE TABLE holdfast_mark, holdfast_lock; SELECT SUM(data_length + index_length)"
-                              " FROM information_schema.tables WHERE table_schema = DATABASE()").split()[-1])
-
 
 class Redis(Store):
     COPY = """for _, kind in ipairs({'holdfast_mark:{', 'redisson_lock_token:{'}) do
@@ -103,9 +87,6 @@ class Redis(Store):
     def copy_template(self, numbers: range) -> None:
         for chunk in chunks(numbers, 10000):
             self.command("EVAL", self.COPY, "0", TEMPLATE, *map(name_of, chunk))
-
-    def size(self) -> int:
-        return int(self.command("INFO", "memory").split("used_memory:")[1].split()[0])
 
 
 class Etcd(Store):
@@ -124,10 +105,6 @@ class Etcd(Store):
         for chunk in chunks(numbers, 128):
             puts = [{"key": self.key(name_of(i)), "value": mark["value"], "lease": mark["lease"]} for i in chunk]
             self.call("kv/txn", {"success": [{"requestPut": put} for put in puts]})
-
-    def size(self) -> int:
-        self.call("maintenance/hash", {})  # commits the pending writes
-        return int(self.call("maintenance/status", {})["dbSize"])
 
 
 class ZooKeeper(Store):
@@ -163,13 +140,6 @@ class ZooKeeper(Store):
                 for reply in exchange([self.create(self.path(name_of(i)), data) for i in chunk]):
                     assert reply[12:16] == bytes(4), reply
             exchange([struct.pack(">ii", 1, self.CLOSE)])
-
-    def size(self) -> int:
-        """The live objects of the server's heap, as the JDK's jcmd counts them. with_store has started the server."""
-        with open(f"/proc/{os.getppid()}/task/{os.getppid()}/children") as children:
-            server, = set(children.read().split()) - {str(os.getpid())}
-        classes = subprocess.run(["jcmd", server, "GC.class_histogram"], check=True, stdout=subprocess.PIPE, text=True)
-        return int(classes.stdout.split()[-1])
 
 
 def store_at(url: str) -> Store:

@@ -170,7 +170,7 @@ public class Driver {
             Config config = new Config();
             config.useSingleServer().setAddress(storeUrl);
             redisson = Redisson.create(config);
-            opened.push(redisson::shutdown);
+            opened.push(() -> redisson.shutdown(0, 10, TimeUnit.SECONDS));
         }
         if (!databaseUrl.equals("-")) {
             autoCommit = connect(URI.create(databaseUrl));

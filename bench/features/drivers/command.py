@@ -2,6 +2,7 @@
 """The driver for the command, and for flock(1) on a local file. protocol.py describes what it does."""
 
 import os
+import re
 import subprocess
 import tempfile
 
@@ -67,6 +68,12 @@ class Operations:
 
     def list_jobs(self, call: Call) -> int:
         return self.holdfast("jobs").count("daily:")
+
+    def top(self, call: Call) -> int:
+        return self.holdfast("top", "--once").count("held:")
+
+    def metrics(self, call: Call) -> int:
+        return sum(map(int, re.findall(r"^holdfast_store_held\S* (\d+)$", self.holdfast("metrics"), re.MULTILINE)))
 
 
 serve(Operations)

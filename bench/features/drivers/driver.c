@@ -4,9 +4,10 @@
 #include <holdfast/mysql.h>
 #include <pthread.h>
 #include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <time.h>
-
-#include "../../peers/c/fail.h"
 
 enum { NAME_SIZE = 64, NAMES_MAX = 200, CALLERS_MAX = 64, WAIT_MS = 10000, HOUR_MS = 3600000 };
 
@@ -27,10 +28,16 @@ static _Thread_local hf_error error;
 static char                   result[HF_RESULT_MAX];
 static long                   filled;
 
+static _Noreturn void fail(const char *what, const char *reason)
+{
+    printf("failed %s: %s\n", what, reason);
+    _Exit(1);
+}
+
 static void must(int status)
 {
     if (status != HF_OK)
-        agent_fail(hf_status_name(status), error.text);
+        fail(hf_status_name(status), error.text);
 }
 
 static long now_ns(void)
@@ -149,7 +156,7 @@ static long do_once(const call *c, const hf_once_options *options)
         must(status);
         must(hf_complete(job, result, (size_t)c->size, &error));
     } else if (hf_result(job, result, sizeof result) != c->size) {
-        agent_fail("once", "the result is wrong");
+        fail("once", "the result is wrong");
     }
     hf_free(job);
     return status == HF_OK;
@@ -176,12 +183,12 @@ static long execute(const char *statement)
         if (PQresultStatus(rows) == PGRES_TUPLES_OK)
             selected = number(PQgetvalue(rows, 0, 0));
         else if (PQresultStatus(rows) != PGRES_COMMAND_OK)
-            agent_fail(statement, PQerrorMessage(postgresql));
+            fail(statement, PQerrorMessage(postgresql));
         PQclear(rows);
         return selected;
     }
     if (mysql_query(mysql, statement) != 0)
-        agent_fail(statement, mysql_error(mysql));
+        fail(statement, mysql_error(mysql));
     MYSQL_RES *rows = mysql_store_result(mysql);
     if (rows != NULL)
         selected = number(mysql_fetch_row(rows)[0]);
@@ -336,7 +343,7 @@ static operation *operation_of(const char *name)
     for (size_t i = 0; i < sizeof all / sizeof all[0]; i++)
         if (strcmp(all[i].name, name) == 0)
             return all[i].call;
-    agent_fail(name, "there is no such operation");
+    fail(name, "there is no such operation");
 }
 
 static long do_nothing(void)
@@ -386,7 +393,7 @@ static void time_run(char *words[])
     snprintf(r.call.name, sizeof r.call.name, "%s", words[2]);
     for (long i = 0; i < others; i++)
         if (pthread_create(&threads[i], NULL, repeat, &r) != 0)
-            agent_fail("run", "cannot start a thread");
+            fail("run", "cannot start a thread");
     repeat(&r);
     for (long i = 0; i < others; i++)
         pthread_join(threads[i], NULL);
@@ -402,7 +409,7 @@ static void open_all(const char *store, const char *database)
         mysql = mysql_init(NULL);
         if (mysql_real_connect(mysql, host, user, NULL, name, (unsigned)number(port), NULL, CLIENT_MULTI_STATEMENTS) ==
             NULL)
-            agent_fail(database, mysql_error(mysql));
+            fail(database, mysql_error(mysql));
         db = hf_mysql(mysql);
     } else if (strcmp(database, "-") != 0) {
         postgresql = PQconnectdb(database);

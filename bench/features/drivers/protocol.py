@@ -17,7 +17,8 @@ run, unless the list says otherwise. Several locks have the names NAME:0, NAME:1
     once, period            do work once, with a result of SIZE bytes, which is checked, or once a day
     lock-in, guard          commit SQL under SIZE transaction locks, or under SIZE locks of the store with their guard
     key                     commit SQL under an idempotency key, with a result of SIZE bytes
-    holders, list-locks, list-marks, list-jobs  yield the number of entries
+    holders, list-locks, list-marks, list-jobs, top, metrics
+                            yield the number of entries or held locks
     fill                    leave SIZE held locks, SIZE marks, and a tenth as many jobs in the store (only in C)
     peer-OPERATION          the same with the language's usual library, which has its default settings
     sql                     send the statements in SQL, which ";" separates; yields the sum of the selected numbers

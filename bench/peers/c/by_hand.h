@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* One database's part of the locks by hand (rows.c, orders_by_hand.c). Each program links one implementation. */
+/* One database's part of the locks by hand in orders_by_hand.c. Each program links one implementation. */
 #ifndef HF_BENCH_PEERS_BY_HAND_H
 #define HF_BENCH_PEERS_BY_HAND_H
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-// The agent for the Go libraries. Its argument selects the library. ../agents.py describes the protocol.
+// The agent for the mutex of etcd's client. ../agents.py describes the protocol.
 package main
 
 import (
@@ -15,87 +15,13 @@ import (
 	"time"
 )
 
-// One owner of one name. acquire blocks, using the library's own way of waiting.
-type owner interface {
-	acquire() error
-	release() error
-}
-
-type library interface {
-	open(url string) (version string, err error)
-	owner(name string) owner
-}
-
-var (
-	selected library
-	held     []owner
-)
+var selected etcdLib
 
 func must(err error) {
 	if err != nil {
 		fmt.Println("failed", strings.ReplaceAll(err.Error(), "\n", " "))
 		os.Exit(1)
 	}
-}
-
-func pairs(name string, ms int) string {
-	o := selected.owner(name)
-	began := time.Now()
-	for count := 1; ; count++ {
-		must(o.acquire())
-		must(o.release())
-		if took := time.Since(began); took >= time.Duration(ms)*time.Millisecond {
-			return fmt.Sprintf("ok %d %d", count, took.Nanoseconds())
-		}
-	}
-}
-
-func hold(prefix string, count int) string {
-	began := time.Now()
-	for i := 0; i < count; i++ {
-		o := selected.owner(fmt.Sprintf("%s/%d", prefix, i))
-		must(o.acquire())
-		held = append(held, o)
-	}
-	return fmt.Sprintf("ok %d %d", count, time.Since(began).Nanoseconds())
-}
-
-func releaseAll() string {
-	began := time.Now()
-	for _, o := range held {
-		must(o.release())
-	}
-	count := len(held)
-	held = nil
-	return fmt.Sprintf("ok %d %d", count, time.Since(began).Nanoseconds())
-}
-
-func turns(name string, threads, count, holdUs, pauseUs int) string {
-	var (
-		mutex   sync.Mutex
-		workers sync.WaitGroup
-		done    = []string{"ok"}
-	)
-	for i := 0; i < threads; i++ {
-		workers.Add(1)
-		go func() {
-			defer workers.Done()
-			o := selected.owner(name)
-			for i := 0; i < count; i++ {
-				must(o.acquire())
-				began := time.Now().UnixNano()
-				time.Sleep(time.Duration(holdUs) * time.Microsecond)
-				ended := time.Now().UnixNano()
-				must(o.release())
-				mutex.Lock()
-				done = append(done, fmt.Sprintf("%d:%d", began, ended))
-				mutex.Unlock()
-				time.Sleep(time.Duration(pauseUs) * time.Microsecond)
-			}
-		}()
-	}
-	workers.Wait()
-	return strings.Join(done, " ")
 }
 
 func orders(prefix string, threads, ms int) string {
@@ -135,7 +61,7 @@ func pickName(names int) int {
 
 // Each thread keeps its owners, because every further owner of a name on etcd needs a session.
 func buy(prefix string, names int, begin, end time.Time) (count int, longestWait time.Duration) {
-	owners := make([]owner, names)
+	owners := make([]*etcdOwner, names)
 	for time.Now().Before(end) {
 		index := pickName(names)
 		if owners[index] == nil {
@@ -187,24 +113,15 @@ func execute(command, name string, n [4]int) string {
 		version, err := selected.open(name)
 		must(err)
 		return "ok " + version
-	case "pairs":
-		return pairs(name, n[0])
-	case "hold":
-		return hold(name, n[0])
-	case "free":
-		return releaseAll()
 	case "orders":
 		return orders(name, n[0], n[1])
 	case "sale":
 		return sale(name, n[0], n[1], n[2], n[3])
-	case "turns":
-		return turns(name, n[0], n[1], n[2], n[3])
 	}
-	return "none" // reenter: none of these locks is re-entrant
+	return "failed unknown command " + command
 }
 
 func main() {
-	selected = libraries[os.Args[1]]
 	scanner := bufio.NewScanner(os.Stdin)
 	for scanner.Scan() {
 		w := strings.Fields(scanner.Text())

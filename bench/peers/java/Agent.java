@@ -6,15 +6,12 @@ import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Phaser;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.Lock;
-import java.util.concurrent.locks.LockSupport;
 
 public class Agent {
     interface Owner {
@@ -45,88 +42,6 @@ public class Agent {
     }
 
     static Library lib;
-    static final List<Owner> held = new ArrayList<>();
-
-    static long wallNs() {
-        Instant now = Instant.now();
-        return now.getEpochSecond() * 1_000_000_000L + now.getNano();
-    }
-
-    static void sleepUs(long us) {
-        if (us > 0) {
-            LockSupport.parkNanos(us * 1000);
-        }
-    }
-
-    static String pairs(Owner owner, long ms) throws Exception {
-        long began = wallNs();
-        long now;
-        long count = 0;
-        do {
-            owner.acquire();
-            owner.release();
-            count++;
-            now = wallNs();
-        } while (now < began + ms * 1_000_000);
-        return "ok " + count + " " + (now - began);
-    }
-
-    // Reuses the lock object, because Curator tracks re-entry per object.
-    static String reenter(Owner owner, long ms) throws Exception {
-        owner.acquire();
-        String reply = pairs(owner, ms);
-        owner.release();
-        return reply;
-    }
-
-    static String hold(String prefix, int count) throws Exception {
-        long began = wallNs();
-        for (int i = 0; i < count; i++) {
-            Owner owner = lib.owner(prefix + "/" + i);
-            owner.acquire();
-            held.add(owner);
-        }
-        return "ok " + count + " " + (wallNs() - began);
-    }
-
-    static String free() throws Exception {
-        long began = wallNs();
-        for (Owner owner : held) {
-            owner.release();
-        }
-        String reply = "ok " + held.size() + " " + (wallNs() - began);
-        held.clear();
-        return reply;
-    }
-
-    static String turns(String name, int threads, int turns, int holdUs, int pauseUs) throws Exception {
-        ConcurrentLinkedQueue<String> done = new ConcurrentLinkedQueue<>();
-        List<Thread> all = new ArrayList<>();
-        for (int t = 0; t < threads; t++) {
-            Thread thread = new Thread(() -> {
-                try {
-                    Owner owner = lib.owner(name);
-                    for (int i = 0; i < turns; i++) {
-                        owner.acquire();
-                        long in = wallNs();
-                        sleepUs(holdUs);
-                        long out = wallNs();
-                        owner.release();
-                        done.add(" " + in + ":" + out);
-                        sleepUs(pauseUs);
-                    }
-                } catch (Exception e) {
-                    fail(e);
-                }
-            });
-            thread.start();
-            all.add(thread);
-        }
-        for (Thread thread : all) {
-            thread.join();
-        }
-        return "ok" + String.join("", done);
-    }
 
     static boolean order(String name) {
         try {
@@ -220,20 +135,10 @@ public class Agent {
         switch (w[0]) {
         case "open":
             return "ok " + lib.open(w[1]);
-        case "pairs":
-            return pairs(lib.owner(w[1]), n[0]);
-        case "reenter":
-            return reenter(lib.owner(w[1]), n[0]);
-        case "hold":
-            return hold(w[1], n[0]);
-        case "free":
-            return free();
         case "orders":
             return orders(w[1], n[0], n[1]);
         case "sale":
             return sale(w[1], n[0], n[1], n[2], n[3]);
-        case "turns":
-            return turns(w[1], n[0], n[1], n[2], n[3]);
         default:
             throw new IllegalArgumentException("unknown command " + w[0]);
         }

@@ -12,13 +12,7 @@ if(HF_TEST_REDIS AND HF_CLI)
     ENV HOLDFAST=$<TARGET_FILE:holdfast_cli> HF_INTEROP_AGENT=$<TARGET_FILE:interop_agent>)
 endif()
 
-# A smoke test of bench/peers with Debian's libraries: the table must be complete.
-if(HF_BENCH AND HF_TEST_REDIS AND ZOOKEEPER_LIB AND NGHTTP2_FOUND AND MARIADB_FOUND AND POSTGRES_FOUND)
-  hf_test_command(NAME interop-peers TIMEOUT 400 LONG
-                  COMMAND ${HF_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/peers_table.py
-                          ${PROJECT_SOURCE_DIR}/bench/peers/run ${PROJECT_BINARY_DIR}
-                  ENV HF_TEST_PYTHON=${HF_PYTHON})
-endif()
+# A smoke test of bench/peers/service.py with Debian's libraries: the table must be complete.
 if(HF_BENCH AND POSTGRES_FOUND)
   hf_test_command(NAME interop-service TIMEOUT 400 LONG
                   COMMAND ${HF_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/service_table.py
