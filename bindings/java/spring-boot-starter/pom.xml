@@ -57,14 +57,6 @@
       <scope>provided</scope>
     </dependency>
     <dependency>
-      <groupId>org.springframework</groupId><artifactId>spring-orm</artifactId><version>6.2.19</version>
-      <scope>provided</scope>
-    </dependency>
-    <dependency>
-      <groupId>jakarta.persistence</groupId><artifactId>jakarta.persistence-api</artifactId><version>3.1.0</version>
-      <scope>provided</scope>
-    </dependency>
-    <dependency>
       <groupId>org.mybatis</groupId><artifactId>mybatis</artifactId><version>3.5.19</version>
       <scope>provided</scope>
     </dependency>

@@ -9,8 +9,8 @@ import holdfast.internal.counts.Refusals;
 import holdfast.internal.locks.GrantState;
 import holdfast.internal.locks.StoreClient;
 import holdfast.internal.spring.locks.SpringRivals;
+import holdfast.internal.spring.sessions.Sessions;
 import holdfast.internal.spring.thread.SpringConnections;
-import holdfast.internal.spring.thread.SpringThread;
 import holdfast.internal.spring.transactions.SpringOnce;
 import holdfast.internal.values.Cancellation;
 import holdfast.internal.values.Encoding;
@@ -24,8 +24,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import javax.sql.DataSource;
-import org.hibernate.Session;
-import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.transaction.support.TransactionSynchronization;
 
 /**
@@ -123,7 +121,7 @@ public final class SpringGuards {
             if (missing.removeAll(joined.names())) joined.grant().guardDatabase(connection);
         }
         if (missing.isEmpty()) return;
-        if (Libraries.HAS_HIBERNATE && !Libraries.HAS_RECENT_HIBERNATE) OlderHibernate.requireNoEntities();
+        if (Libraries.HAS_HIBERNATE && !Libraries.HAS_RECENT_HIBERNATE) Sessions.requireKnown();
         Runnable requireNoRival = SpringRivals.watch(store, missing, request);
         try {
             GrantState grant = Refusals.during(store.tally, () -> store.acquire("mutex", missing, request));
@@ -165,20 +163,6 @@ public final class SpringGuards {
         public void afterCompletion(int status) {
             grant.endsWithTransaction = true; // so that it counts as no plain release
             grant.end(null);
-        }
-    }
-
-    /** Holdfast cannot read the entities of Hibernate 5 again. */
-    private static final class OlderHibernate {
-        static void requireNoEntities() {
-            for (EntityManagerHolder holder : SpringThread.resources(EntityManagerHolder.class)) {
-                Session session = holder.getEntityManager().unwrap(Session.class);
-                if (session.getStatistics().getEntityCount() > 0) {
-                    String text = "entities were loaded before the lock, and would keep their old values; "
-                            + "join first, or flush() and clear() the EntityManager before";
-                    throw HoldfastException.of("HF_ETRANSACTION", text);
-                }
-            }
         }
     }
 }

@@ -5,6 +5,7 @@ import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
 import org.springframework.boot.context.properties.ConfigurationProperties;
+import org.springframework.boot.context.properties.bind.DefaultValue;
 import org.springframework.boot.convert.DurationUnit;
 
 /** The properties that begin with {@code holdfast}. An unknown one keeps the application from starting. */
@@ -15,22 +16,22 @@ public class HoldfastProperties {
      * spring.data.redis stands for the application's own Redis. The default is the variable HOLDFAST_STORE, and then
      * the URL in /etc/holdfast/store. An application that needs a store and names none does not start.
      */
-    private String url;
+    private final String url;
 
     /**
      * Whether to connect to the store at its first use, and not at start-up. The application can then start while the
      * store is down, but a wrong URL or password does not stop it from starting.
      */
-    private boolean lazy;
+    private final boolean lazy;
 
     /** Whether to refuse SQLite and the store in memory, which exclude no other machine. */
-    private boolean requireShared;
+    private final boolean requireShared;
 
     /**
      * Whether the annotations and TransactionLocker report a busy lock or a conflict as Spring's
      * CannotAcquireLockException, so that the handlers and retry loops of SELECT ... FOR UPDATE catch it.
      */
-    private boolean translateExceptions;
+    private final boolean translateExceptions;
 
     /**
      * Whether to look at start-up for calls of an annotated method from its own bean, which take no lock. Turn it off
@@ -39,37 +40,46 @@ public class HoldfastProperties {
      * it is known to stay on the thread, as in forEach, a sequential stream or a TransactionTemplate. A bean may always
      * call itself through an injected reference.
      */
-    private boolean checkSelfCalls = true;
+    private final boolean checkSelfCalls;
 
     /**
      * Text that precedes each key of the annotations, and each name of ShedLock and Spring Integration, such as shop/.
      * It keeps applications that share a store apart.
      */
-    private String prefix = "";
+    private final String prefix;
 
     /** Lease that is renewed while a lock is held. The locks of a machine that dies are free after this time. */
-    private Duration watchdog = Duration.ofSeconds(30);
+    private final Duration watchdog;
 
     /** How long the store waits at shutdown, after the schedulers have stopped, for work that still holds a lock. */
-    private Duration shutdownTimeout = Duration.ofSeconds(10);
+    private final Duration shutdownTimeout;
 
-    private final Guards guards = new Guards();
+    private final Guards guards;
 
-    /** Creates the defaults. */
-    public HoldfastProperties() {}
+    HoldfastProperties(
+            String url,
+            boolean lazy,
+            boolean requireShared,
+            boolean translateExceptions,
+            @DefaultValue("true") boolean checkSelfCalls,
+            @DefaultValue("") String prefix,
+            @DefaultValue("30s") Duration watchdog,
+            @DefaultValue("10s") Duration shutdownTimeout,
+            @DefaultValue Guards guards) {
+        this.url = url;
+        this.lazy = lazy;
+        this.requireShared = requireShared;
+        this.translateExceptions = translateExceptions;
+        this.checkSelfCalls = checkSelfCalls;
+        this.prefix = prefix;
+        this.watchdog = watchdog;
+        this.shutdownTimeout = shutdownTimeout;
+        this.guards = guards;
+    }
 
     /** {@return the URL of the store, or null for the machine's store} */
     public String getUrl() {
         return url;
-    }
-
-    /**
-     * Sets {@code holdfast.url}.
-     *
-     * @param url the URL of the store
-     */
-    public void setUrl(String url) {
-        this.url = url;
     }
 
     /** {@return whether the store connects at its first use, and not at start-up} */
@@ -77,27 +87,9 @@ public class HoldfastProperties {
         return lazy;
     }
 
-    /**
-     * Sets {@code holdfast.lazy}.
-     *
-     * @param lazy whether the store connects at its first use, and not at start-up
-     */
-    public void setLazy(boolean lazy) {
-        this.lazy = lazy;
-    }
-
     /** {@return whether a store that excludes no other machine is refused} */
     public boolean isRequireShared() {
         return requireShared;
-    }
-
-    /**
-     * Sets {@code holdfast.require-shared}.
-     *
-     * @param requireShared whether a store that excludes no other machine is refused
-     */
-    public void setRequireShared(boolean requireShared) {
-        this.requireShared = requireShared;
     }
 
     /** {@return whether a busy lock or a conflict is reported as Spring's exception} */
@@ -105,27 +97,9 @@ public class HoldfastProperties {
         return translateExceptions;
     }
 
-    /**
-     * Sets {@code holdfast.translate-exceptions}.
-     *
-     * @param translateExceptions whether a busy lock or a conflict is reported as Spring's exception
-     */
-    public void setTranslateExceptions(boolean translateExceptions) {
-        this.translateExceptions = translateExceptions;
-    }
-
     /** {@return whether the starter looks for calls of an annotated method from its own bean} */
     public boolean isCheckSelfCalls() {
         return checkSelfCalls;
-    }
-
-    /**
-     * Sets {@code holdfast.check-self-calls}.
-     *
-     * @param checkSelfCalls whether the starter looks for calls of an annotated method from its own bean
-     */
-    public void setCheckSelfCalls(boolean checkSelfCalls) {
-        this.checkSelfCalls = checkSelfCalls;
     }
 
     /** {@return the text that precedes the keys of the annotations and the names of the adapters} */
@@ -133,41 +107,14 @@ public class HoldfastProperties {
         return prefix;
     }
 
-    /**
-     * Sets {@code holdfast.prefix}.
-     *
-     * @param prefix the text that precedes the keys of the annotations and the names of the adapters
-     */
-    public void setPrefix(String prefix) {
-        this.prefix = prefix;
-    }
-
     /** {@return the lease that is renewed while a lock is held} */
     public Duration getWatchdog() {
         return watchdog;
     }
 
-    /**
-     * Sets {@code holdfast.watchdog}.
-     *
-     * @param watchdog the lease that is renewed while a lock is held
-     */
-    public void setWatchdog(Duration watchdog) {
-        this.watchdog = watchdog;
-    }
-
     /** {@return how long the store waits at shutdown for work that still holds a lock} */
     public Duration getShutdownTimeout() {
         return shutdownTimeout;
-    }
-
-    /**
-     * Sets {@code holdfast.shutdown-timeout}.
-     *
-     * @param shutdownTimeout how long the store waits at shutdown for work that still holds a lock
-     */
-    public void setShutdownTimeout(Duration shutdownTimeout) {
-        this.shutdownTimeout = shutdownTimeout;
     }
 
     /** {@return the properties that begin with {@code holdfast.guards}} */
@@ -181,13 +128,13 @@ public class HoldfastProperties {
          * Whether the transactions under a lock send guards. Turn it off only if the database can have no stored
          * routines. A lock then still lasts until the commit, but nothing refuses a holder that freezes just before it.
          */
-        private boolean enabled = true;
+        private final boolean enabled;
 
         /**
          * Whether to create or upgrade the guards' tables and routines at start-up. The account needs the right to
          * create them.
          */
-        private boolean install;
+        private final boolean install;
 
         /**
          * How long the holder of a transaction lock must be silent before a waiter ends its transaction, such as 30s.
@@ -195,30 +142,28 @@ public class HoldfastProperties {
          * zero restores the defaults. It is stored in the database at start-up, for all clients. By default, the
          * database keeps its setting.
          */
-        @DurationUnit(ChronoUnit.SECONDS)
-        private Duration takeOver;
+        private final Duration takeOver;
 
         /**
          * Keys of a routing data source whose databases are installed and checked, or * for all. By default, only the
          * database that it chooses without a tenant.
          */
-        private List<String> targets = List.of();
+        private final List<String> targets;
 
-        /** Creates the defaults. */
-        public Guards() {}
+        Guards(
+                @DefaultValue("true") boolean enabled,
+                boolean install,
+                @DurationUnit(ChronoUnit.SECONDS) Duration takeOver,
+                @DefaultValue List<String> targets) {
+            this.enabled = enabled;
+            this.install = install;
+            this.takeOver = takeOver;
+            this.targets = targets;
+        }
 
         /** {@return whether the transactions under a lock send guards} */
         public boolean isEnabled() {
             return enabled;
-        }
-
-        /**
-         * Sets {@code holdfast.guards.enabled}.
-         *
-         * @param enabled whether the transactions under a lock send guards
-         */
-        public void setEnabled(boolean enabled) {
-            this.enabled = enabled;
         }
 
         /** {@return the keys of a routing data source whose databases are installed and checked} */
@@ -226,41 +171,14 @@ public class HoldfastProperties {
             return targets;
         }
 
-        /**
-         * Sets {@code holdfast.guards.targets}.
-         *
-         * @param targets the keys of a routing data source whose databases are installed and checked, or "*" for all
-         */
-        public void setTargets(List<String> targets) {
-            this.targets = targets;
-        }
-
         /** {@return whether the guards' schema is installed at start-up} */
         public boolean isInstall() {
             return install;
         }
 
-        /**
-         * Sets {@code holdfast.guards.install}.
-         *
-         * @param install whether the guards' schema is installed at start-up
-         */
-        public void setInstall(boolean install) {
-            this.install = install;
-        }
-
         /** {@return the silence after which the next holder ends a transaction, or null to keep the setting} */
         public Duration getTakeOver() {
             return takeOver;
-        }
-
-        /**
-         * Sets {@code holdfast.guards.take-over}.
-         *
-         * @param takeOver the silence after which the next holder ends a transaction, or zero for the defaults
-         */
-        public void setTakeOver(Duration takeOver) {
-            this.takeOver = takeOver;
         }
     }
 }

@@ -5,6 +5,7 @@ import holdfast.HoldfastException;
 import holdfast.Store;
 import holdfast.internal.locks.GrantState;
 import holdfast.internal.spring.locks.SpringLocks;
+import holdfast.internal.values.Cancellation;
 import java.util.List;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.TransactionStatus;
@@ -49,8 +50,9 @@ final class InMemoryRunner extends PlainRunner {
             else manager.commit(status);
             throw e;
         }
-        HoldfastException refusal = refusalOf(call, context, result, status);
-        if (refusal != null) {
+        try {
+            requireFinished(call, context, result, status);
+        } catch (HoldfastException refusal) {
             manager.rollback(status);
             throw refusal;
         }
@@ -58,23 +60,16 @@ final class InMemoryRunner extends PlainRunner {
         return result;
     }
 
-    /** Returns the reason why a method that has returned must not commit, or null. */
-    private HoldfastException refusalOf(Call call, LockContext context, Object result, TransactionStatus status) {
+    /** Throws the reason why a method that has returned must not commit. */
+    private void requireFinished(Call call, LockContext context, Object result, TransactionStatus status) {
         if (status.isRollbackOnly()) {
-            return HoldfastException.of("HF_ETRANSACTION", "rolled back, because it was marked rollback-only");
+            throw HoldfastException.of("HF_ETRANSACTION", "rolled back, because it was marked rollback-only");
         }
         if (context.hasShownLoss()) {
-            return HoldfastException.of("HF_RETRY", "rolled back, because it has seen the loss of its lock");
+            throw HoldfastException.of("HF_RETRY", "rolled back, because it has seen the loss of its lock");
         }
-        if (call.key == null) return null;
-        if (Thread.currentThread().isInterrupted()) {
-            return HoldfastException.of("HF_CANCELLED", "the work of " + call.key + " was interrupted");
-        }
-        try {
-            form.check().accept(result);
-            return null;
-        } catch (Exception e) {
-            return HoldfastException.of("HF_EINVALID", "cannot store the result of " + call.key + ": " + e, e);
-        }
+        if (call.key == null) return;
+        Cancellation.requireNone(call.key);
+        form.check(call.key, result);
     }
 }

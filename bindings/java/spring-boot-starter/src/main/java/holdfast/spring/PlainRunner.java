@@ -8,6 +8,7 @@ import holdfast.Store;
 import holdfast.ThreadLock;
 import holdfast.internal.locks.GrantState;
 import holdfast.internal.spring.locks.SpringLocks;
+import holdfast.internal.values.Cancellation;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -39,8 +40,7 @@ class PlainRunner implements Runner {
             return call.key == null ? lockAndRun(call, null) : runOnce(call, form);
         } catch (InterruptedException e) {
             if (call.hasBegun()) throw e;
-            Thread.currentThread().interrupt();
-            throw HoldfastException.of("HF_CANCELLED", "the wait for the lock was interrupted", e);
+            throw Cancellation.of("the wait for the lock", e);
         }
     }
 

@@ -2,6 +2,7 @@
 package holdfast.spring;
 
 import holdfast.Codec;
+import holdfast.internal.bridge.Bridge;
 import java.lang.reflect.Type;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -11,32 +12,32 @@ import java.util.function.Supplier;
  *
  * @param wrap turns what the method returns into a value of the codec
  * @param unwrap is the reverse
- * @param check throws unless a result can be stored. The codec has such a check of its own
  */
-record ResultForm<T>(Codec<T> codec, Function<Object, T> wrap, Function<T, Object> unwrap, Check check) {
-    interface Check {
-        void accept(Object result) throws Exception;
-    }
-
+record ResultForm<T>(Codec<T> codec, Function<Object, T> wrap, Function<T, Object> unwrap) {
     static boolean needsJson(Type type) {
         return type != void.class && type != String.class;
     }
 
     /** The supplier is asked only if the type needs JSON. */
     static ResultForm<?> of(Type type, boolean returnsCopy, Supplier<ResultJson> json) {
-        if (type == void.class) return new ResultForm<>(Codec.BYTES, none -> new byte[0], bytes -> null, none -> {});
-        if (type == String.class) return new ResultForm<>(Codec.TEXT, String.class::cast, text -> text, text -> {});
+        if (type == void.class) return new ResultForm<>(Codec.BYTES, none -> new byte[0], bytes -> null);
+        if (type == String.class) return new ResultForm<>(Codec.TEXT, String.class::cast, text -> text);
         return returnsCopy ? ofCopy(type, json.get()) : ofJson(type, json.get());
+    }
+
+    /** Throws HF_EINVALID unless the result can be stored. */
+    void check(String key, Object result) {
+        Bridge.encodingOf(codec).encode(key, wrap.apply(result));
     }
 
     private static ResultForm<Result> ofCopy(Type type, ResultJson json) {
         Codec<Result> codec = Codec.jsonCopy(result -> json.write(result.value), text -> read(json, type, text));
-        return new ResultForm<>(codec, Result::new, Result::value, result -> read(json, type, json.write(result)));
+        return new ResultForm<>(codec, Result::new, Result::value);
     }
 
     private static ResultForm<Result> ofJson(Type type, ResultJson json) {
         Codec<Result> codec = Codec.json(result -> write(json, type, result.value), text -> read(json, type, text));
-        return new ResultForm<>(codec, Result::new, Result::value, result -> write(json, type, result));
+        return new ResultForm<>(codec, Result::new, Result::value);
     }
 
     private static String write(ResultJson json, Type type, Object value) throws Exception {

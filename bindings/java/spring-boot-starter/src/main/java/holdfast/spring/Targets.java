@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MIT
 package holdfast.spring;
 
+import holdfast.internal.base.Libraries;
+import holdfast.internal.jdbc.Wrappers;
 import java.lang.reflect.Method;
-import java.sql.SQLException;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -13,8 +14,9 @@ import org.springframework.util.ReflectionUtils;
 /** Finds the databases that {@code holdfast.guards.targets} names behind a routing data source. */
 final class Targets {
     private static final String ALL = "*";
-    private static final String SPRING = "org.springframework.jdbc.datasource.lookup.AbstractRoutingDataSource";
-    private static final String DYNAMIC = "com.baomidou.dynamic.datasource.DynamicRoutingDataSource";
+    private static final Class<?> SPRING =
+            Libraries.find("org.springframework.jdbc.datasource.lookup.AbstractRoutingDataSource");
+    private static final Class<?> DYNAMIC = Libraries.find("com.baomidou.dynamic.datasource.DynamicRoutingDataSource");
 
     private Targets() {}
 
@@ -35,8 +37,8 @@ final class Targets {
     }
 
     private static Map<String, DataSource> routesOf(DataSource dataSource) {
-        Object spring = find(dataSource, SPRING);
-        Object dynamic = spring == null ? find(dataSource, DYNAMIC) : null;
+        Object spring = Wrappers.find(dataSource, SPRING);
+        Object dynamic = spring == null ? Wrappers.find(dataSource, DYNAMIC) : null;
         if (spring == null && dynamic == null) return null;
         Map<?, ?> byKey =
                 (Map<?, ?>) (spring != null ? get(spring, "getResolvedDataSources") : get(dynamic, "getDataSources"));
@@ -46,15 +48,6 @@ final class Targets {
             routes.putIfAbsent("default", fallback);
         }
         return routes;
-    }
-
-    private static Object find(DataSource dataSource, String className) {
-        try {
-            Class<?> type = Class.forName(className);
-            return dataSource.isWrapperFor(type) ? dataSource.unwrap(type) : null;
-        } catch (ClassNotFoundException | SQLException e) {
-            return null;
-        }
     }
 
     private static Object get(Object router, String getter) {

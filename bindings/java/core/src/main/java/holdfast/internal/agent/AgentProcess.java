@@ -5,7 +5,6 @@ import holdfast.internal.base.Daemons;
 import holdfast.internal.base.Deadline;
 import holdfast.internal.base.Interrupts;
 import holdfast.internal.base.Platform;
-import holdfast.internal.values.Json;
 import java.io.BufferedReader;
 import java.io.ByteArrayOutputStream;
 import java.io.FilterInputStream;
@@ -43,7 +42,7 @@ final class AgentProcess {
     private void read(Consumer<Reply> onReply, Consumer<String> onEnd) {
         String cause = "see standard error";
         try (BufferedReader reader = new BufferedReader(new InputStreamReader(replies(), StandardCharsets.UTF_8))) {
-            reader.lines().forEach(line -> onReply.accept(new Reply(Json.parse(line))));
+            reader.lines().forEach(line -> onReply.accept(Reply.parse(line)));
         } catch (IOException | RuntimeException e) {
             cause = e.toString();
         } finally {

@@ -4,12 +4,20 @@ package holdfast.internal.agent;
 import static java.util.stream.Collectors.toMap;
 
 import holdfast.HoldfastException;
+import holdfast.internal.values.Json;
 import java.util.List;
 import java.util.Map;
 
 /** One line of the agent, or an object within it. */
 public record Reply(Map<String, Object> members) {
     static final Reply CLOSED = failure("HF_ECLOSED", "the store was closed");
+
+    /** Throws a RuntimeException if the line is not an object. */
+    @SuppressWarnings("unchecked")
+    static Reply parse(String line) {
+        if (new Json(line).value instanceof Map<?, ?> members) return new Reply((Map<String, Object>) members);
+        throw new IllegalArgumentException(line);
+    }
 
     public static Reply failure(String status, String text) {
         return new Reply(Map.of("status", status, "text", text));

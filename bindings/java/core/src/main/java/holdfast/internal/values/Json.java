@@ -1,22 +1,40 @@
 // SPDX-License-Identifier: MIT
 package holdfast.internal.values;
 
+import java.math.BigInteger;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
-/** As much JSON as the protocol needs. The agent writes no white space and no fractions. */
+/** Writes the agent's requests, and reads one text of JSON, such as a reply or a result, as RFC 8259 defines it. */
 public final class Json {
-    private static final String ESCAPE_LETTERS = "\"\\/bfnrt";
-    private static final String ESCAPED = "\"\\/\b\f\n\r\t";
+    private static final int DEPTH_MAX = 1000;
+    private static final Pattern NUMBER = Pattern.compile("-?(?:0|[1-9][0-9]*)(\\.[0-9]+)?([eE][+-]?[0-9]+)?");
+    private static final int SAFE_BITS = 53;
+
+    /** A map, a list, a string, a Boolean or null. An integer is a Long if it fits, and any other number a Double. */
+    public final Object value;
+
+    /** Whether the text has an integer that a double cannot be trusted with. */
+    boolean hasBigInteger;
+
+    /** Whether the text has a member such as "holdfast:decimal". */
+    boolean hasTypedMember;
 
     private final String text;
     private int at;
 
-    private Json(String text) {
+    /** Throws an IllegalArgumentException if the text is not one JSON value. */
+    public Json(String text) {
         this.text = text;
+        value = value(0);
+        skipSpace();
+        if (at < text.length()) throw malformed();
     }
 
     /** Returns a request as one line of ASCII. */
@@ -57,74 +75,99 @@ public final class Json {
             if (isPlain) {
                 out.append(c);
             } else {
-                out.append(String.format("\\u%04x", (int) c));
+                out.append("\\u").append(HexFormat.of().toHexDigits(c));
             }
         }
         out.append('"');
     }
 
-    /** Returns the members of an object. It throws a RuntimeException if the text is not an object. */
-    public static Map<String, Object> parse(String text) {
-        Json json = new Json(text);
-        if (!json.skip("{")) throw new IllegalArgumentException(text);
-        return json.object();
-    }
-
-    private Object value() {
+    private Object value(int depth) {
+        if (depth > DEPTH_MAX) throw new IllegalArgumentException("the JSON has over " + DEPTH_MAX + " levels");
         if (skip("\"")) return string();
-        if (skip("null")) return null;
-        if (skip("[")) return array();
-        if (skip("{")) return object();
-        return number();
+        if (skip("[")) return array(depth);
+        if (skip("{")) return object(depth);
+        if (skip("true")) return true;
+        if (skip("false")) return false;
+        return skip("null") ? null : number();
     }
 
-    private Map<String, Object> object() {
-        Map<String, Object> members = new HashMap<>();
-        while (!skip("}")) {
-            String name = (String) value();
-            skip(":");
-            members.put(name, value());
-            skip(",");
-        }
-        return members;
-    }
-
-    private List<Object> array() {
+    private List<Object> array(int depth) {
         List<Object> items = new ArrayList<>();
-        while (!skip("]")) {
-            items.add(value());
-            skip(",");
-        }
+        if (skip("]")) return items;
+        do {
+            items.add(value(depth + 1));
+        } while (skip(","));
+        expect("]");
         return items;
     }
 
-    private long number() {
-        int start = at;
-        while (",]}".indexOf(text.charAt(at)) < 0) at++;
-        return Long.parseLong(text, start, at, 10);
+    private Map<String, Object> object(int depth) {
+        Map<String, Object> members = new HashMap<>();
+        if (skip("}")) return members;
+        do {
+            expect("\"");
+            String name = string();
+            hasTypedMember |= name.startsWith("holdfast:");
+            expect(":");
+            members.put(name, value(depth + 1));
+        } while (skip(","));
+        expect("}");
+        return members;
     }
 
+    private Number number() {
+        Matcher number = NUMBER.matcher(text).region(at, text.length());
+        if (!number.lookingAt()) throw malformed();
+        at = number.end();
+        if (number.group(1) != null || number.group(2) != null) return Double.valueOf(number.group());
+        BigInteger integer = new BigInteger(number.group());
+        hasBigInteger |= integer.abs().bitLength() > SAFE_BITS;
+        if (integer.bitLength() < Long.SIZE) return integer.longValue();
+        return integer.doubleValue();
+    }
+
+    /** Reads a string whose opening quote has been skipped. */
     private String string() {
         StringBuilder out = new StringBuilder();
         for (char c = next(); c != '"'; c = next()) {
-            out.append(c == '\\' ? escaped() : c);
+            if (c < ' ') throw malformed();
+            out.append(c == '\\' ? escape() : c);
         }
         return out.toString();
     }
 
-    private char escaped() {
-        if (!skip("u")) return ESCAPED.charAt(ESCAPE_LETTERS.indexOf(next()));
-        at += 4;
-        return (char) Integer.parseInt(text, at - 4, at, 16);
+    private char escape() {
+        char letter = next();
+        if (letter == 'u') {
+            char[] digits = {next(), next(), next(), next()};
+            return (char) HexFormat.fromHexDigits(new String(digits));
+        }
+        int index = "\"\\/bfnrt".indexOf(letter);
+        if (index < 0) throw malformed();
+        return "\"\\/\b\f\n\r\t".charAt(index);
     }
 
     private char next() {
+        if (at == text.length()) throw malformed();
         return text.charAt(at++);
     }
 
+    private void expect(String token) {
+        if (!skip(token)) throw malformed();
+    }
+
     private boolean skip(String token) {
+        skipSpace();
         boolean found = text.startsWith(token, at);
         if (found) at += token.length();
         return found;
+    }
+
+    private void skipSpace() {
+        while (at < text.length() && " \t\n\r".indexOf(text.charAt(at)) >= 0) at++;
+    }
+
+    private IllegalArgumentException malformed() {
+        return new IllegalArgumentException("the text is not JSON, at character " + at);
     }
 }

@@ -6,6 +6,7 @@ import static java.util.stream.Collectors.joining;
 
 import holdfast.HoldfastException;
 import holdfast.internal.base.Utf8;
+import java.util.HexFormat;
 import java.util.List;
 
 /** The limits of the names of locks, and those names as metrics and the log show them. */
@@ -47,17 +48,12 @@ public final class Names {
         while (end < name.length() && !name.startsWith(RESERVED, end)) {
             int letter = name.codePointAt(end);
             boolean isSeparator = letter == '/' || letter == ':';
-            bytes += sizeInUtf8(letter);
+            bytes += Character.toString(letter).getBytes(UTF_8).length;
             if (bytes > PREFIX_BYTES_MAX || (isSeparator && !isLeading)) break;
             isLeading = isSeparator;
             end += Character.charCount(letter);
         }
         return name.substring(0, end);
-    }
-
-    private static int sizeInUtf8(int letter) {
-        if (letter < 0x800) return letter < 0x80 ? 1 : 2;
-        return letter < 0x10000 ? 3 : 4;
     }
 
     /** Returns a printable text that no other name has. */
@@ -72,9 +68,9 @@ public final class Names {
         if (Character.getType(letter) == Character.SURROGATE) { // getBytes() would make a question mark of it
             return "\\xed\\x%02x\\x%02x".formatted(0x80 | (letter >> 6 & 0x3f), 0x80 | (letter & 0x3f));
         }
-        StringBuilder text = new StringBuilder();
-        for (byte each : Character.toString(letter).getBytes(UTF_8)) text.append("\\x%02x".formatted(each));
-        return text.toString();
+        return HexFormat.of()
+                .withPrefix("\\x")
+                .formatHex(Character.toString(letter).getBytes(UTF_8));
     }
 
     /** Returns the first few names in quotes, for a line of the log. */

@@ -35,11 +35,11 @@ public final class Results {
 
     public static byte[] ofJson(String text) {
         if (text == null) throw new IllegalArgumentException("it is null; return the text \"null\" instead");
-        JsonText json = new JsonText(text);
-        if (json.hasBigInteger() && json.hasTypedMember()) {
+        Json json = new Json(text);
+        if (json.hasBigInteger && json.hasTypedMember) {
             throw new IllegalArgumentException("it has an integer beyond 2^53 and a member named \"holdfast:...\"");
         }
-        return tagged(json.hasBigInteger() ? TYPED_JSON : JSON, Utf8.encode(text));
+        return tagged(json.hasBigInteger ? TYPED_JSON : JSON, Utf8.encode(text));
     }
 
     /** Returns what stands for a result that could not be stored, although its work is done. */
@@ -66,15 +66,16 @@ public final class Results {
     public static String text(byte[] stored) {
         String text = Utf8.decode(bytes(stored));
         if (!isJson(stored)) return text;
-        JsonText json = new JsonText(text);
-        if (json.isNull()) return null;
-        if (!Utf8.canEncode(json.content())) throw new IllegalArgumentException("the text has a lone surrogate");
-        return json.content();
+        Object value = new Json(text).value;
+        if (value == null) return null;
+        if (!(value instanceof String content)) throw new IllegalArgumentException("it is JSON, and no string");
+        if (!Utf8.canEncode(content)) throw new IllegalArgumentException("the text has a lone surrogate");
+        return content;
     }
 
     public static String json(byte[] stored) {
         String text = Utf8.decode(bytes(stored));
-        new JsonText(text);
+        new Json(text);
         return text;
     }
 
