@@ -61,8 +61,8 @@ public final class HoldfastMetrics {
     /** Asks the agents, and reads all values. */
     HoldfastMetrics(Tally tally, Collection<AgentWatch> agents) {
         AgentWatch.refresh(agents);
-        Map<String, List<Series>> byName = new Families(tally, agents)
-                .series.stream().collect(groupingBy(Series::name, LinkedHashMap::new, toList()));
+        List<Series> series = new Families(tally, agents).series;
+        var byName = series.stream().collect(groupingBy(Series::name, LinkedHashMap::new, toList()));
         List<Family> all = new ArrayList<>();
         byName.values().forEach(members -> all.add(familyOf(members)));
         for (Families.Times times : Families.HISTOGRAMS) {

@@ -15,8 +15,8 @@ public record Reply(Map<String, Object> members) {
     /** Throws a RuntimeException if the line is not an object. */
     @SuppressWarnings("unchecked")
     static Reply parse(String line) {
-        if (new Json(line).value instanceof Map<?, ?> members) return new Reply((Map<String, Object>) members);
-        throw new IllegalArgumentException(line);
+        if (!line.startsWith("{")) throw new IllegalArgumentException(line);
+        return new Reply((Map<String, Object>) new Json(line).value);
     }
 
     public static Reply failure(String status, String text) {

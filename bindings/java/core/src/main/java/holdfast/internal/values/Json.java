@@ -16,6 +16,7 @@ public final class Json {
     private static final int DEPTH_MAX = 1000;
     private static final Pattern NUMBER = Pattern.compile("-?(?:0|[1-9][0-9]*)(\\.[0-9]+)?([eE][+-]?[0-9]+)?");
     private static final int SAFE_BITS = 53;
+    private static final int SAFE_DIGITS = 15;
 
     /** A map, a list, a string, a Boolean or null. An integer is a Long if it fits, and any other number a Double. */
     public final Object value;
@@ -120,6 +121,7 @@ public final class Json {
         if (!number.lookingAt()) throw malformed();
         at = number.end();
         if (number.group(1) != null || number.group(2) != null) return Double.valueOf(number.group());
+        if (at - number.start() <= SAFE_DIGITS) return Long.parseLong(text, number.start(), at, 10);
         BigInteger integer = new BigInteger(number.group());
         hasBigInteger |= integer.abs().bitLength() > SAFE_BITS;
         if (integer.bitLength() < Long.SIZE) return integer.longValue();

@@ -32,6 +32,7 @@ public final class Options {
     public static final String REQUEST = "request_sha256";
 
     public static final String POOL = "takeOverThrough";
+
     /** The member with a {@link Refresh}. The agent never sees it. */
     public static final String REFRESH = "refresh";
 
