@@ -25,6 +25,7 @@ const (
 	prefixSlots   = otherSlot + 1
 )
 
+// prefixOf takes a name that has passed checkNames.
 func prefixOf(name string) string {
 	leading := len(name) - len(strings.TrimLeft(name, separators))
 	if at := strings.IndexAny(name[leading:], separators); at >= 0 {
@@ -37,7 +38,7 @@ func prefixOf(name string) string {
 		return name
 	}
 	end := prefixMax
-	for end > 0 && !utf8.RuneStart(name[end]) {
+	for !utf8.RuneStart(name[end]) {
 		end--
 	}
 	return name[:end]
@@ -47,7 +48,7 @@ func labelOf(prefix string) string {
 	if prefix == otherLabel {
 		return `\x28other)`
 	}
-	isPrintable := utf8.ValidString(prefix) && !strings.ContainsFunc(prefix, unicode.IsControl)
+	isPrintable := !strings.ContainsFunc(prefix, unicode.IsControl)
 	var label []byte
 	for _, b := range []byte(prefix) {
 		if b == '\\' || (!isPrintable && (b < ' ' || b > '~')) {
@@ -70,7 +71,7 @@ func slotOf(prefix string, limit int) int {
 		if slot := slices.Index(admitted, prefix); slot >= 0 {
 			return slot
 		}
-		if len(admitted) >= limit || prefix == "" { // Prometheus takes an empty label for a missing one
+		if len(admitted) >= limit {
 			return otherSlot
 		}
 		admittedPrefixes.CompareAndSwap(current, pointer(append(slices.Clip(admitted), strings.Clone(prefix))))

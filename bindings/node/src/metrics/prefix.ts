@@ -11,14 +11,12 @@ const PREFIX = /[/:]*.*?(?=[/:]|#holdfast-|$)/sy;
 const NEEDS_NO_CHANGE = /^[\w ./:-]{0,64}$/;
 
 /** Gives the distinct labels. A new prefix gets a series if the process has fewer than `limit`, besides `OTHER`. */
-export function labelsOf(names: readonly unknown[], limit: number): string[] {
+export function labelsOf(names: readonly string[], limit: number): string[] {
   if (names.length === 1) return [admit(names[0], limit)];
   return [...new Set(names.map((name) => admit(name, limit)))];
 }
 
-/** The agent has not yet checked the name. */
-function admit(name: unknown, limit: number): string {
-  if (typeof name !== 'string' || name === '') return OTHER;
+function admit(name: string, limit: number): string {
   const label = labelOf(name);
   if (ofProcess.prefixes.has(label)) return label;
   if (ofProcess.prefixes.size > limit) return OTHER;
