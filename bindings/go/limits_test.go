@@ -52,3 +52,12 @@ func TestALimitCountsWaitsButNoWork(t *testing.T) {
 		t.Fatalf("a take-over leaves %v ms", *spent.wait)
 	}
 }
+
+func TestAWaitInTheDatabaseIsNeverEndless(t *testing.T) {
+	for _, wait := range []*float64{nil, pointer(millis(longestDuration))} {
+		limit := newWaitLimit(wait)
+		if limit.allowForTakeOver(); limit.wait != wait || limit.inDatabase() != databaseWait.Milliseconds() {
+			t.Errorf("got %d ms", limit.inDatabase())
+		}
+	}
+}

@@ -152,3 +152,10 @@ func TestOptionsThatDoNotApply(t *testing.T) {
 	must(s.Semaphore(ctx, "permits", 2))
 	expect(errOf(s.Semaphore(ctx, "permits", 3)), ErrConflict)
 }
+
+func TestWithLockRunsNoWorkWithoutItsLock(t *testing.T) {
+	s, expect := open(t)
+	work := func(context.Context, *Grant) error { return errors.New("the work has run") }
+	expect(s.WithLock(within(t, 0), "a", work), context.DeadlineExceeded)
+	expectFigures(t, s.Metrics(), figures{"requests_total attempt": 0})
+}

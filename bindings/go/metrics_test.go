@@ -150,3 +150,70 @@ func TestMetricsHaveEachFamilyOfTheLibrary(t *testing.T) {
 		}
 	}
 }
+
+func TestMetricsAreOpenMetricsText(t *testing.T) {
+	buckets := map[float64]uint64{4: 4, 0.5: 1, 2: 3, 1: 2}
+	got := Snapshot{[]MetricFamily{
+		{"a_total", "A.", "counter", []Sample{{Value: 1e6}, {Labels: map[string]string{"b": "c"}, Value: 2}}},
+		{"d_seconds", "D.", "histogram", []Sample{{Value: 0.25, Count: 5, Buckets: buckets}}},
+	}}.String()
+	const want = `# HELP a A.
+# TYPE a counter
+a_total 1000000
+a_total{b="c"} 2
+# HELP d_seconds D.
+# TYPE d_seconds histogram
+# UNIT d_seconds seconds
+d_seconds_bucket{le="0.500000"} 1
+d_seconds_bucket{le="1.000000"} 2
+d_seconds_bucket{le="2.000000"} 3
+d_seconds_bucket{le="4.000000"} 4
+d_seconds_bucket{le="+Inf"} 5
+d_seconds_count 5
+d_seconds_sum 0.25
+# EOF
+`
+	if got != want {
+		t.Error(got)
+	}
+}
+
+func TestEachEndOfAWaitHasItsOutcome(t *testing.T) {
+	for err, want := range map[error]figure{
+		nil: acquiresGranted, ErrBusy: acquiresBusy, context.DeadlineExceeded: acquiresBusy,
+		context.Canceled: acquiresCancelled, ErrCancelled: acquiresCancelled, ErrClosed: acquiresCancelled,
+		errDone: acquiresAnsweredByMark, ErrMismatch: acquiresAnsweredByMark, ErrGaveUp: acquiresAnsweredByMark,
+		fmt.Errorf("%w: %w", ErrUnreachable, context.DeadlineExceeded): acquiresFailed,
+	} {
+		if got := outcomeOfWait(err); got != want {
+			t.Errorf("%v counts as %d, want %d", err, got, want)
+		}
+	}
+}
+
+func TestEachEndOfATransactionCountsOnce(t *testing.T) {
+	for _, c := range []struct {
+		out  outcome
+		err  error
+		want string
+	}{
+		{outcome{}, nil, "committed"}, {outcome{wasDone: true}, nil, "repeated"},
+		{outcome{wasLost: true}, ErrCommitUnknown, "unknown"}, {outcome{wasDone: true}, ErrInvalid, "failed"},
+		{outcome{}, ErrStale, "stale"}, {outcome{wasLost: true}, context.Canceled, "stale"},
+		{outcome{}, ErrBusy, "busy"}, {outcome{wasBusy: true}, context.DeadlineExceeded, "busy"},
+	} {
+		m := new(meter)
+		m.countAttempt(c.out, m.countRefusal(c.err))
+		expectFigures(t, m.snapshot(agentGauges{}), figures{"transactions_total " + c.want: 1})
+	}
+	m := new(meter)
+	for _, err := range []error{ErrStale, ErrBusy, ErrInvalid} {
+		expect(t, meterOf(&Store{meter: m}).countRefusal(err), err)
+	}
+	expectFigures(t, m.snapshot(agentGauges{}), figures{
+		"transactions_total stale": 1, "transactions_total busy": 1, "transactions_total failed": 0,
+	})
+	if meterOf(nil) != processMeter {
+		t.Error("a call without a store does not count for the process")
+	}
+}

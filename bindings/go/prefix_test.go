@@ -74,3 +74,15 @@ func TestCountingAWaitAllocatesNothing(t *testing.T) {
 		t.Errorf("got %v allocations", allocations)
 	}
 }
+
+func TestAPrefixHasASeriesOnlyWhereItWasUsed(t *testing.T) {
+	admittedPrefixes.Store(nil)
+	first, second := new(meter), new(meter)
+	first.beginWait([]string{"finished"}).end(acquiresBusy)
+	second.beginWait([]string{"waiting"})
+	for m, want := range map[*meter]string{first: "finished", second: "waiting"} {
+		if used := m.usedSlots(); len(used) != 2 || used[0].label != want {
+			t.Errorf("got %v, want %s and the others", used, want)
+		}
+	}
+}

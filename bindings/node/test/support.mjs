@@ -66,11 +66,16 @@ export function processExists(pid) {
   }
 }
 
+/** Gives the path of a new file with this text. */
+export function fileOf(text) {
+  const file = join(folder, `${++lastFile}.txt`);
+  writeFileSync(file, text);
+  return file;
+}
+
 /** Gives the value of HOLDFAST_AGENT that runs this shell script. */
 export function agentOf(script) {
-  const file = join(folder, `${++lastFile}.sh`);
-  writeFileSync(file, script);
-  return `sh ${file}`;
+  return `sh ${fileOf(script)}`;
 }
 
 /** Opens a store whose agent is this shell script. */
