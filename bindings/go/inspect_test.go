@@ -57,6 +57,7 @@ func TestNoVerbPrintsAPassword(t *testing.T) {
 	expect(t, s.Shutdown(within(t, patience)), nil)
 	s.agent.mu.Lock() // fmt reads the fields without it
 	defer s.agent.mu.Unlock()
+	s.agent.timer.Stop() // a last tick would read the pipe without it
 	for _, value := range values {
 		for _, verb := range strings.Fields("%v %+v %#v %s %q %d %x %X %t %e %c %U %p") {
 			// In an unexported field, a value's own methods do not apply.
