@@ -5,6 +5,7 @@ package holdfast
 import (
 	"context"
 	"database/sql"
+	"database/sql/driver"
 	"errors"
 	"testing"
 )
@@ -107,4 +108,13 @@ func TestLeadReturnsErrorsThatNoShutdownHasCaused(t *testing.T) {
 			return own
 		}), own)
 	}
+}
+
+func TestALeaderMayEndWithADriversErrorOnlyWhenItWasStopped(t *testing.T) {
+	s := openAt(t, "memory:", Lazy())
+	for _, err := range []error{sql.ErrTxDone, driver.ErrBadConn, errors.New("conn closed")} {
+		expect(t, s.unlessStopped(ctx, "a", err), err)
+		expect(t, s.unlessStopped(within(t, 0), "a", err), nil)
+	}
+	expect(t, s.unlessStopped(ctx, "a", ErrClosed), ErrClosed) // of another store
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestLabelsAgreeWithTheOtherLanguages(t *testing.T) {
@@ -85,4 +86,13 @@ func TestAPrefixHasASeriesOnlyWhereItWasUsed(t *testing.T) {
 			t.Errorf("got %v, want %s and the others", used, want)
 		}
 	}
+}
+
+func TestAPrefixCountsTheTimeOfItsWaits(t *testing.T) {
+	admittedPrefixes.Store(nil)
+	m := new(meter)
+	wait := m.beginWait([]string{"order:1"})
+	wait.began = wait.began.Add(-time.Hour)
+	waited := float64(wait.end(acquiresBusy).Microseconds()) / 1e6
+	expectFigures(t, m.snapshot(agentGauges{}), figures{"prefix_wait_seconds_total order": waited})
 }

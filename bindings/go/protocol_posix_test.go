@@ -19,9 +19,13 @@ import (
 func TestALateGrantGetsANewPromise(t *testing.T) {
 	s := connectedScript(t)
 	locked := s.beginLock(ctx)
-	id := s.answer("mutex", grantedLate).ID
+	id := s.answer("mutex", grantedLate+`,"fence":"9007199254740993","stamps":["hs1-a"]`).ID
 	s.answer("ping", pong(id, 9*time.Hour))
-	expectAbout(t, must(locked()).Left(), 9*time.Hour)
+	grant := must(locked())
+	expectAbout(t, grant.Left(), 9*time.Hour)
+	if grant.Fence() != 1<<53+1 || len(grant.Stamps()) != 1 {
+		t.Errorf("got the %v, and the stamps %q", grant, grant.Stamps())
+	}
 }
 
 func TestALateGrantThatHasEndedReachesNoCaller(t *testing.T) {
@@ -82,8 +86,9 @@ func TestAGrantThatCrossesItsWithdrawalIsNotHeld(t *testing.T) {
 	cancel()
 	expect(t, errOf(locked()), context.Canceled)
 	s.reply(wait, granted)
-	s.answer("release", answerOK)
+	s.answer("release", answerLost)
 	receive(t, s.settled())
+	expectFigures(t, s.meter.snapshot(agentGauges{}), figures{"lost_total": 0})
 	if !s.agent.canExitSoon() {
 		t.Error("the grant counts as held")
 	}
@@ -115,6 +120,17 @@ func TestAShutdownReportsAnUnconfirmedRelease(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 	expect(t, errOf(s.currentAgent()), ErrClosed)
+}
+
+func TestAShutdownEndsAnAgentThatHasNotConnected(t *testing.T) {
+	s := newScript(t)
+	locked := s.beginLock(ctx)
+	s.next("hello")
+	expect(t, s.Shutdown(within(t, 0)), nil)
+	expect(t, errOf(locked()), ErrClosed)
+	if !s.agent.hasEnded() {
+		t.Error("the agent's input is still open")
+	}
 }
 
 func TestTheAgentsExitTellsAnOutageFromADeath(t *testing.T) {
@@ -246,6 +262,8 @@ func TestTicksPingAndComeSoonerNearADeadline(t *testing.T) {
 	s.answer("mutex", `"status":"HF_OK","valid":36e6,"margin":18e5`)
 	grant := must(locked())
 	expectAbout(t, untilDue(s.agent), 30*time.Minute)
+	s.beginLock(ctx) // a wait beside the grant changes nothing
+	s.next("mutex")
 	for left, want := range map[time.Duration]time.Duration{70: 20 * time.Minute, 34: 225 * time.Second} {
 		age(grant, 10*time.Hour-left*time.Minute)
 		s.agent.tick()
@@ -349,4 +367,18 @@ func TestAnAgentInAContainerGetsTheStoreOfTheProgramsEnvironment(t *testing.T) {
 	t.Setenv("HOLDFAST_AGENT", "env HOLDFAST_STORE=unknown: "+agentCommand()[0])
 	t.Setenv("HOLDFAST_STORE", "memory:")
 	openAt(t, "")
+}
+
+func TestAStandbyPausesAfterAFailure(t *testing.T) {
+	s := connectedScript(t)
+	led := inBackground(t, func() error { return s.Lead(ctx, "a", func(context.Context, *Grant) error { return nil }) })
+	first := s.next("mutex")
+	failed := time.Now()
+	s.reply(first, `"status":"HF_EREFUSED"`)
+	s.answer("mutex", granted)
+	if pause := time.Since(failed); pause < standbyPause {
+		t.Errorf("it asks again after %v", pause)
+	}
+	s.answer("release", answerOK)
+	expect(t, led(), nil)
 }

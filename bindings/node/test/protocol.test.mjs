@@ -207,3 +207,19 @@ test('a scrape has each figure of the agent', async (t) => {
   const gauges = ['unanswered_acquires', 'undelivered_releases', 'linger_seconds'].map((name) => read(name));
   assert.deepEqual([...requests, ...counters, ...gauges], [12, 13, 14, 11, 15, 16, 17, 1, 2, 3]);
 });
+
+test('a standby outlasts an outage, but a refusal only once it has led', async (t) => {
+  const script = await connectedScript(t);
+  const refused = assert.rejects(script.store.lead('a', assert.fail), { code: 'HF_EREFUSED' });
+  await script.answer('mutex', { status: 'HF_EUNREACHABLE' });
+  await script.answer('mutex', { status: 'HF_EREFUSED' });
+  await refused;
+
+  const led = script.store.lead('a', () => {});
+  await script.answer('mutex', GRANT);
+  await script.answer('release', LOST);
+  await script.answer('mutex', { status: 'HF_EREFUSED' });
+  await script.answer('mutex', GRANT);
+  await script.answer('release');
+  await led;
+});

@@ -25,7 +25,8 @@ class Script {
 
   attach(socket) {
     this.#socket = socket.on('error', () => {}).unref();
-    createInterface({ input: socket }).on('line', (line) => this.#requests.push(JSON.parse(line)));
+    const lines = createInterface({ input: socket }).on('error', () => {}); // an agent may exit with unread input
+    lines.on('line', (line) => this.#requests.push(JSON.parse(line)));
   }
 
   /** A new agent pings by itself if the machine is slow, so this answers the pings that the test does not expect. */
