@@ -4,6 +4,7 @@
 import importlib
 import inspect
 import os
+import re
 import subprocess
 import sys
 import typing
@@ -20,7 +21,7 @@ def members_of(kind):
         for name, member in vars(owner).items() if owner.__module__.startswith("holdfast") else ():
             if isinstance(member, property) and not name.startswith("_"):
                 yield from filter(None, [member.fget, member.fset])
-            elif hasattr(member, "__annotations__") and (not name.startswith("_") or name.endswith("__")):
+            elif hasattr(member, "__annotations__") and re.fullmatch(r"[a-z]\w*|__[a-z]+__", name):
                 yield getattr(kind, name)
 
 
@@ -37,7 +38,10 @@ def failures(names):
         for form in [thing, *(typing.get_overloads(thing) if sys.version_info >= (3, 11) else ())]:
             try:
                 typing.get_type_hints(form)
-                assert "|" not in str(getattr(form, "__annotations__", "")), "Python 3.9 needs Optional or Union"
+                texts = [
+                    getattr(hint, "__forward_arg__", hint) for hint in getattr(form, "__annotations__", {}).values()
+                ]
+                assert not any("|" in text for text in texts if isinstance(text, str)), "Python 3.9 needs Union"
             except Exception as error:
                 found.add(f"{thing.__qualname__}: {error!r}")
     return sorted(found)
@@ -50,6 +54,13 @@ def test_hints_of_all_modules():
 def test_hints_without_any_other_library():
     environment = {**os.environ, "PYTHONPATH": str(Path(holdfast.__file__).parents[1])}
     subprocess.run([sys.executable, "-B", "-S", __file__], env=environment, check=True, timeout=120)
+
+
+def test_hints_of_a_named_tuple_s_constructor():
+    """It has no globals, not even the built-ins, so the tuple's module must not postpone its annotations."""
+    for kind in (holdfast.Holder, holdfast.LockState, holdfast.MetricFamily, holdfast.MetricSample):
+        assert not any(isinstance(hint, (str, typing.ForwardRef)) for hint in kind.__annotations__.values())
+        assert tuple(typing.get_type_hints(kind.__new__)) == kind._fields
 
 
 def test_native_methods_have_the_hints_and_the_signature_that_a_caller_needs():

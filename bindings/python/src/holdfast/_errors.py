@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """The exceptions, and their mapping from the library's statuses."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from datetime import datetime, timezone
 from typing import NamedTuple, NoReturn, Optional

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """Follows the holders of a name."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Iterator
 from typing import NamedTuple, Optional
 
@@ -62,5 +60,5 @@ class LockStates:
         return LockState(True, tuple(parse_holder(holder) for _, holder in grants), tuple(claim for claim, _ in grants))
 
 
-def _differs(state: LockState, last: LockState | None) -> bool:
+def _differs(state: LockState, last: Optional[LockState]) -> bool:
     return last is None or (state.known, set(state.claims)) != (last.known, set(last.claims))

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """Turns figures into the values and the text that a program gets."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 
