@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: MIT
 """Prints the public members of the Python package: those that no underscore marks as private.
 
-Annotations are printed as the source has them, so the text is the same with each version of Python.
+It imports the package to find the members, but prints their signatures as the source has them. The text is therefore
+the same with each version of Python.
 """
 
 from __future__ import annotations
@@ -20,13 +21,7 @@ from unittest.mock import MagicMock
 
 SOURCE = Path("bindings/python/src")
 CONSTRUCTED = ("Collector", "Protect", "Store")  # users get the instances of other classes from functions
-overloads: defaultdict[str, list[Any]] = defaultdict(list)
 used: dict[str, type] = {}  # the package's classes that signatures name
-
-
-def note_overload(function: Any) -> Any:
-    overloads[function.__qualname__].append(function)
-    return function
 
 
 def is_ours(member: object) -> bool:
@@ -34,48 +29,41 @@ def is_ours(member: object) -> bool:
     return module.startswith("holdfast") and module != "holdfast._typing"
 
 
-def value_of(value: object) -> str:
-    if alternatives := typing.get_args(value):
-        return " | ".join(each.__name__ for each in alternatives)
-    return repr(value)
+def definitions(member: Any) -> list[Any]:
+    """Return the statements that define a class, or a function and its overloads."""
+    is_error = inspect.isclass(member) and member.__module__ == "holdfast"  # they name the package as their module
+    module = sys.modules["holdfast._errors" if is_error else member.__module__]
+    nodes: list[Any] = [ast.parse(inspect.getsource(module))]
+    for name in member.__qualname__.split("."):
+        nodes = [node for node in nodes[0].body if getattr(node, "name", None) == name]
+    return nodes
 
 
-def signatures(name: str, function: Any) -> Iterator[str]:
-    prefix = "async def" if inspect.iscoroutinefunction(function) else "def"
-    for each in [*overloads[function.__qualname__], function]:
-        text = re.sub(r"""(: |-> )(['"])(.*?)\2""", r"\1\3", str(inspect.signature(each)))
-        yield f"{prefix} {name}" + re.sub(r"^\((self|cls)\b(: \w+)?(, /)?(, )?", "(", text)
-        if not name.startswith("_"):
-            named = [each.__globals__.get(word) for word in re.findall(r"\w+", text)]
-            used.update({kind.__name__: kind for kind in named if inspect.isclass(kind) and is_ours(kind)})
-
-
-def definition_of(kind: type) -> ast.ClassDef:
-    module = "holdfast._errors" if kind.__module__ == "holdfast" else kind.__module__  # exceptions name the package
-    tree = ast.parse(inspect.getsource(sys.modules[module]))
-    return next(node for node in tree.body if isinstance(node, ast.ClassDef) and node.name == kind.__name__)
+def signature(node: ast.FunctionDef | ast.AsyncFunctionDef, module: str) -> str:
+    decorators = [ast.unparse(each) for each in node.decorator_list]
+    parameters = re.sub(r"^(self|cls)\b(, /)?(, )?", "", ast.unparse(node.args))
+    parameters = re.sub(r"^journal: [^,]+(, )?", "", parameters)  # which @guarded passes
+    text = f"{node.name}({parameters}) -> {ast.unparse(node.returns) if node.returns else None}"
+    if not node.name.startswith("_"):
+        named = map(vars(sys.modules[module]).get, re.findall(r"\w+", text))
+        used.update({kind.__name__: kind for kind in named if inspect.isclass(kind) and is_ours(kind)})
+    shown = [f"@{each} " for each in decorators if re.search("overload|property|setter|method|contextmanager", each)]
+    return "".join([*shown, "async def " if isinstance(node, ast.AsyncFunctionDef) else "def ", text])
 
 
 def class_members(kind: type) -> dict[str, list[str]]:
     """Return what the source of this class defines, without what it inherits, or what Python generates."""
-    source = definition_of(kind)
-    found = {
-        node.attr: [node.attr]
-        for node in ast.walk(source)
-        if isinstance(node, ast.Attribute) and isinstance(node.ctx, ast.Store) and ast.unparse(node.value) == "self"
-    }
+    (source,) = definitions(kind)
+    found: dict[str, list[str]] = defaultdict(list)
     for node in source.body:
-        if isinstance(node, ast.AnnAssign):
-            found[ast.unparse(node.target)] = [ast.unparse(node)]
-        elif isinstance(node, ast.Assign):
-            found[ast.unparse(node.targets[0])] = [ast.unparse(node)]
+        if isinstance(node, (ast.AnnAssign, ast.Assign)):
+            target = node.targets[0] if isinstance(node, ast.Assign) else node.target
+            found[ast.unparse(target)].append(ast.unparse(node))
         elif isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef)):
-            member = getattr(kind, node.name)
-            if isinstance(member, property):
-                setter = " (can be set)" if member.fset else ""
-                found[node.name] = [f"property {node.name}: {member.fget.__annotations__['return']}{setter}"]
-            else:
-                found[node.name] = list(signatures(node.name, member))
+            found[node.name].append(signature(node, kind.__module__))
+    for node in ast.walk(source):
+        if isinstance(node, ast.Attribute) and isinstance(node.ctx, ast.Store) and ast.unparse(node.value) == "self":
+            found.setdefault(node.attr, [node.attr])
     return found
 
 
@@ -112,10 +100,13 @@ def module_lines(module: Any) -> Iterator[str]:
     for name, member in sorted(public.items()):
         if inspect.isclass(member):
             yield from class_lines(name, member, list(public.values()))
-        elif callable(member) and inspect.isroutine(inspect.unwrap(member)):
-            yield from signatures(name, inspect.unwrap(member))
+        elif callable(member) and inspect.isroutine(function := inspect.unwrap(member)):
+            lines = [signature(node, function.__module__) for node in definitions(function)]
+            yield from (line.replace(f"def {function.__name__}(", f"def {name}(") for line in lines)
+        elif alternatives := typing.get_args(member):
+            yield f"{name} = {' | '.join(each.__name__ for each in alternatives)}"
         else:
-            yield f"{name}: {type(member).__name__}" if is_ours(member) else f"{name} = {value_of(member)}"
+            yield f"{name}: {type(member).__name__}" if is_ours(member) else f"{name} = {member!r}"
     if hasattr(module, "__all__"):
         yield " ".join(["left out of __all__:", *sorted(public.keys() - set(module.__all__))])
 
@@ -123,17 +114,14 @@ def module_lines(module: Any) -> Iterator[str]:
 def main() -> None:
     importlib.import_module("django.conf").settings.configure()
     # The extension module is private, so it need not be compiled.
-    native = MagicMock(Guarded=type("Guarded", (), {"__init__": lambda *_: None, "__call__": lambda *_: None}))
+    native = MagicMock(Guarded=object)
     native.guard_statement.return_value = ""
     sys.modules["holdfast._native"] = native
-    vars(typing)["overload"] = note_overload
     for file in sorted(SOURCE.glob("holdfast/**/*.py")):
-        parts = file.relative_to(SOURCE).with_suffix("").parts
-        name = ".".join(parts).removesuffix(".__init__")
+        name = ".".join(file.relative_to(SOURCE).with_suffix("").parts).removesuffix(".__init__")
         if "._" not in name:
-            print(
-                f"# {name}", *([] if "migrations" in parts else module_lines(importlib.import_module(name))), sep="\n"
-            )
+            lines = [] if ".migrations." in name else module_lines(importlib.import_module(name))
+            print(f"# {name}", *lines, sep="\n")
     print("# classes that cannot be imported, but are arguments or results")
     public = list(public_members(sys.modules["holdfast"]).values())
     for name, kind in sorted(used.items()):
