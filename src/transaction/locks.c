@@ -8,22 +8,32 @@
 
 #define PING_PAUSE_MS 1000
 
-/* A second lock of one name would wait for the first. A job's lock is also the mutex of its name. */
-static bool is_repeated(const hf__plan *plan, size_t index, const hf_lock *job)
+static int compare_names(const void *a, const void *b)
 {
-    for (size_t i = 0; i < index; i++)
-        if (strcmp(plan->names[i], plan->names[index]) == 0)
-            return true;
-    return job != NULL && strcmp(hf_name(job), plan->names[index]) == 0;
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+/* A second lock of one name would wait for the first. A job's lock is also the mutex of its name. */
+static bool is_repeated(const char *const sorted[], size_t index, const hf_lock *job)
+{
+    return (index > 0 && strcmp(sorted[index - 1], sorted[index]) == 0) ||
+           (job != NULL && strcmp(hf_name(job), sorted[index]) == 0);
 }
 
 static int create_handles(hf__tx_locks *locks, const hf__plan *plan, const hf_lock *job, hf_error *err)
 {
-    int status = HF_OK;
+    const char **sorted = calloc(plan->count + 1, sizeof *sorted);
+    int          status = HF_OK;
 
+    if (sorted == NULL)
+        return hf__session_out_of_memory(plan->session);
+    for (size_t i = 0; i < plan->count; i++)
+        sorted[i] = plan->names[i];
+    qsort(sorted, plan->count, sizeof *sorted, compare_names);
     for (size_t i = 0; i < plan->count && status == HF_OK; i++)
-        if (!is_repeated(plan, i, job))
-            status = hf_mutex(&locks->members[locks->count++], plan->client, plan->names[i], plan->options.lock, err);
+        if (!is_repeated(sorted, i, job))
+            status = hf_mutex(&locks->members[locks->count++], plan->client, sorted[i], plan->options.lock, err);
+    free(sorted);
     return status == HF_OK && locks->count > 1 ? hf_all(&locks->all, locks->members, locks->count, NULL, err) : status;
 }
 
