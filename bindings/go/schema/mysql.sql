@@ -332,10 +332,11 @@ BEGIN
     SET innodb_lock_wait_timeout = own_wait;
     -- The SELECT reads the transaction's snapshot. The UPDATE reads the newest row.
     SELECT uses INTO seen FROM holdfast_guards WHERE name = digest;
+    -- It admits the same stamp, or a higher one that is recent. MariaDB pays for each mention of a variable here.
     UPDATE holdfast_guards
     SET stamp = mine, used_s = UNIX_TIMESTAMP(), uses = (((uses >> 58) + 1) MOD 31) << 58 | signature << 26 | ((uses + 1) & 33554431)
     WHERE name = digest AND uses = seen
-      AND (stamp = mine OR stamp < mine AND UNIX_TIMESTAMP() - SUBSTR(mine, 58, 10) BETWEEN -86400 AND 604799);
+      AND STRCMP(mine, stamp) IN (0, UNIX_TIMESTAMP() - SUBSTR(mine, 58, 10) BETWEEN -86400 AND 604799);
     IF ROW_COUNT() <> 1 THEN
         BEGIN
             DECLARE own, highest VARBINARY(87) DEFAULT mine;
@@ -628,11 +629,10 @@ END
 CREATE PROCEDURE IF NOT EXISTS holdfast_end(nonce VARBINARY(255), hex_result LONGBLOB, leaves_witness BOOLEAN)
 COMMENT 'revision 01'
 BEGIN
-    DECLARE is_same BOOLEAN DEFAULT FALSE;
+    DECLARE is_same BOOLEAN DEFAULT LEFT(@holdfast_passed, 32) = nonce AND LENGTH(@holdfast_scopes) = 0;
     DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN CALL holdfast_abort(); RESIGNAL; END;
     DECLARE CONTINUE HANDLER FOR 1305 SET is_same = FALSE;
 
-    SET is_same = LEFT(@holdfast_passed, 32) = nonce AND LENGTH(@holdfast_scopes) = 0;
     SET @holdfast_passed = NULL, @holdfast_works = NULL, @holdfast_answer = NULL;
     IF @holdfast_completion IS NOT NULL THEN
         SET completion_type = @holdfast_completion, @holdfast_completion = NULL;
@@ -699,8 +699,8 @@ BEGIN
     WHILE stamps <> '-' AND next_stamp <= LENGTH(stamps) DO
         BEGIN
             DECLARE mine VARBINARY(88) DEFAULT SUBSTRING_INDEX(SUBSTR(stamps, next_stamp, 88), ',', 1);
-            DECLARE ended, message VARCHAR(255) CHARACTER SET utf8mb4;
             DECLARE EXIT HANDLER FOR 1205 waiting: BEGIN
+                DECLARE ended, message VARCHAR(255) CHARACTER SET utf8mb4;
                 -- A rollback loses the place in the queue, so by default this first waits for the rest of the silence.
                 -- Without a setting, holdfast_silence reads no row, and so does not fix the snapshot.
                 BEGIN

@@ -2,7 +2,7 @@
 -- Holdfast's guards for PostgreSQL: see holdfast-guards(7). This is one statement, so it is applied whole or not at all.
 DO $schema$
 DECLARE
-    revision CONSTANT int := 10; -- rises with each change of this schema
+    revision CONSTANT int := 11; -- rises with each change of this schema
     here     CONSTANT oid := (SELECT oid FROM pg_namespace WHERE nspname = current_schema());
     go_on    CONSTANT text := format('start afresh: CREATE TABLE %s.holdfast_afresh (id int)', here::regnamespace);
     receipt        text[];
@@ -104,10 +104,14 @@ $$;
 
 -- The SET clause of the calling function restores the session's own timeout, in which 0 means for ever. The wait ends
 -- before statement_timeout does, because that error looks like a cancellation.
-CREATE OR REPLACE FUNCTION holdfast_limit_wait(wait_ms bigint) RETURNS text LANGUAGE sql AS $$
-    SELECT set_config('lock_timeout', greatest(least(greatest(wait_ms, 1), 2147483647, CASE WHEN current_setting('statement_timeout') <> '0' THEN
-        (900 * date_part('epoch', current_setting('statement_timeout')::interval))::bigint - holdfast_ms_since(statement_timestamp()) END), 1)::text, true)
-$$;
+CREATE OR REPLACE FUNCTION holdfast_limit_wait(wait_ms bigint) RETURNS text LANGUAGE plpgsql AS $$
+BEGIN
+    IF current_setting('statement_timeout') <> '0' THEN
+        wait_ms := least(greatest(wait_ms, 1),
+            (900 * date_part('epoch', current_setting('statement_timeout')::interval))::bigint - holdfast_ms_since(statement_timestamp()));
+    END IF;
+    RETURN set_config('lock_timeout', least(greatest(wait_ms, 1), 2147483647)::text, true);
+END $$;
 
 -- The triggers that refuse autocommit and a commit in the middle of the work, and that prune.
 
@@ -134,11 +138,14 @@ END LOOP;
 CREATE OR REPLACE FUNCTION holdfast_check_commit() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     -- On a coarse clock, a later COMMIT can have the same time. An automatic commit has the guard's own text, or none.
-    IF NEW.alone_at = statement_timestamp() AND (current_query() COLLATE "C" ~* 'holdfast_') IS NOT FALSE THEN
-        PERFORM holdfast_refuse('LK004', 'no transaction: turn autocommit off, or send BEGIN first');
-    ELSIF current_setting('holdfast.scopes', true) <> '' AND current_query() !~* E'set\\s+constraints' THEN
-        PERFORM holdfast_refuse('LK011', 'the work tried to commit before holdfast_close, and is rolled back; remove that commit');
-    ELSIF TG_TABLE_NAME = 'holdfast_guards' THEN
+    IF NEW.alone_at = statement_timestamp() OR current_setting('holdfast.scopes', true) <> '' THEN
+        IF NEW.alone_at = statement_timestamp() AND (current_query() COLLATE "C" ~* 'holdfast_') IS NOT FALSE THEN
+            PERFORM holdfast_refuse('LK004', 'no transaction: turn autocommit off, or send BEGIN first');
+        ELSIF current_setting('holdfast.scopes', true) <> '' AND current_query() !~* E'set\\s+constraints' THEN
+            PERFORM holdfast_refuse('LK011', 'the work tried to commit before holdfast_close, and is rolled back; remove that commit');
+        END IF;
+    END IF;
+    IF TG_TABLE_NAME = 'holdfast_guards' THEN
         -- The next holder compares this time with the start of its own transaction. A dump is restored without a search_path.
         IF clock_timestamp() - NEW.used_at > interval '1 ms' AND current_schema() IS NOT NULL THEN
             INSERT INTO holdfast_guards VALUES (NEW.name, NEW.stamp, clock_timestamp())
@@ -202,7 +209,7 @@ END $$;
 -- Nobody can read an uncommitted stamp, so a transaction announces it with three advisory locks. The exclusive one stands
 -- for the name. The keys of two shared ones end with the fence's first 9 and last 10 digits, which are part 0 and part 1.
 CREATE OR REPLACE FUNCTION holdfast_fence_base(name_key bigint, part int) RETURNS bigint LANGUAGE sql IMMUTABLE AS $$
-    SELECT ((name_key & 268435455) * 2 + part) * 10000000000
+    SELECT (name_key & 268435455) * 20000000000 + part * 10000000000
 $$;
 
 -- The process that has announced this name with a lower fence, or NULL. Any other lock that happens to lie in the same
@@ -326,31 +333,35 @@ $$;
 CREATE OR REPLACE FUNCTION holdfast_announce(mine text) RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
     -- The table's id keeps tenants apart.
-    name_key  bigint := hashtextextended(substr(mine, 5, 32) COLLATE "C", 'holdfast_guards'::regclass::oid::bigint);
-    announced int;
-    doubles   boolean;
+    name_key   bigint := hashtextextended(split_part(mine, '-', 2) COLLATE "C", 'holdfast_guards'::regclass::oid::bigint);
+    fence      text := split_part(mine, '-', 3);
+    announced  int;
+    needs_room boolean;
+    total      text;
 BEGIN
-    -- The server prepares each expression once in a transaction, so the first free name needs few of them.
     IF (CASE WHEN current_setting('holdfast.announced', true) <> '' THEN true ELSE NOT pg_try_advisory_xact_lock(name_key) END) THEN
         announced := nullif(current_setting('holdfast.announced', true), '')::int;
-        doubles := announced >= 16 AND announced & (announced - 1) = 0;
-        IF announced = 0 AND substr(mine, 38, 19)::numeric > 0 THEN -- a key came first, and has turned the keepalive on
+        needs_room := announced < 0 OR announced >= 16 AND announced & (announced - 1) = 0;
+        total := announced + 1;
+        IF announced = 0 AND fence::numeric > 0 THEN -- a key came first, and has turned the keepalive on
             PERFORM set_config(name, NULL, true) FROM unnest('{tcp_keepalives_idle,tcp_keepalives_interval,tcp_keepalives_count}'::text[]) name;
         END IF;
-        BEGIN
-            IF (CASE WHEN doubles THEN NOT holdfast_has_room() ELSE announced < 0 END) THEN
-                PERFORM set_config('holdfast.announced', '-1', true), holdfast_pass_unannounced(name_key, mine);
+        IF (CASE WHEN needs_room THEN true ELSE NOT pg_try_advisory_xact_lock(name_key) END) THEN
+            BEGIN
+                IF (CASE WHEN announced < 0 THEN true WHEN needs_room THEN NOT holdfast_has_room() END) THEN
+                    PERFORM set_config('holdfast.announced', '-1', true), holdfast_pass_unannounced(name_key, mine);
+                    RETURN false;
+                ELSIF NOT pg_try_advisory_xact_lock(name_key) THEN
+                    PERFORM holdfast_await_name(name_key, mine);
+                END IF;
+            EXCEPTION WHEN insufficient_privilege THEN -- as for pg_locks; the caller then waits for the row
                 RETURN false;
-            ELSIF NOT pg_try_advisory_xact_lock(name_key) THEN
-                PERFORM holdfast_await_name(name_key, mine);
-            END IF;
-        EXCEPTION WHEN insufficient_privilege THEN -- as for pg_locks; the caller then waits for the row
-            RETURN false;
-        END;
+            END;
+        END IF;
     END IF;
-    RETURN set_config('holdfast.announced', (coalesce(announced, 0) + 1)::text, true) <> ''
-        AND pg_try_advisory_xact_lock_shared(holdfast_fence_base(name_key, 0) + substr(mine, 38, 9)::bigint)
-        AND pg_try_advisory_xact_lock_shared(holdfast_fence_base(name_key, 1) + substr(mine, 47, 10)::bigint);
+    RETURN set_config('holdfast.announced', coalesce(total, '1'), true) IS NOT NULL
+        AND pg_try_advisory_xact_lock_shared(holdfast_fence_base(name_key, 0) + left(fence, 9)::bigint)
+        AND pg_try_advisory_xact_lock_shared(holdfast_fence_base(name_key, 1) + right(fence, 10)::bigint);
 END $$;
 
 -- Like holdfast_await_name, but it keeps no lock. Only a rollback can give that lock back.
@@ -364,23 +375,29 @@ EXCEPTION WHEN raise_exception THEN
     RETURN;
 END $$;
 
+-- The idle time, interval and count of TCP's probes that notice a dead machine within these seconds. The probes take the last
+-- two thirds of the time. The planner turns a call with a constant into a constant.
+CREATE OR REPLACE FUNCTION holdfast_probes(seconds int) RETURNS text[] LANGUAGE sql IMMUTABLE AS $$
+    SELECT ARRAY[(seconds + 2) / 3, (seconds + 14) / 15, ceil(seconds / 1.5 / ((seconds + 14) / 15))]::text[]
+$$;
+
 -- Nothing proves that the holder of a transaction lock, or of a key without a lock, is gone. So for this transaction, TCP
--- must notice a machine that no longer answers, unless the session does that sooner. The probes take the last two thirds of
--- the time. tcp_user_timeout would also end a client that reads a result slowly.
+-- must notice a machine that no longer answers, unless the session does that sooner. tcp_user_timeout would also end a
+-- client that reads a result slowly.
 CREATE OR REPLACE FUNCTION holdfast_keep_alive() RETURNS text LANGUAGE plpgsql AS $$
 DECLARE
-    seconds int := coalesce(nullif(holdfast_silence(), 0), 30);
+    probes text[] := holdfast_probes(coalesce(nullif(holdfast_silence(), 0), 30));
 BEGIN
     RETURN CASE WHEN current_setting('tcp_keepalives_idle')::bigint
-                     + current_setting('tcp_keepalives_interval')::bigint * current_setting('tcp_keepalives_count')::int > seconds THEN
-        set_config('tcp_keepalives_idle', ((seconds + 2) / 3)::text, true)
-        || set_config('tcp_keepalives_interval', ((seconds + 14) / 15)::text, true)
-        || set_config('tcp_keepalives_count', ceil(seconds / 1.5 / ((seconds + 14) / 15))::text, true) END;
+                     + current_setting('tcp_keepalives_interval')::bigint * current_setting('tcp_keepalives_count')::int
+                     > coalesce(nullif(holdfast_silence(), 0), 30) THEN
+        concat(set_config('tcp_keepalives_idle', probes[1], true), set_config('tcp_keepalives_interval', probes[2], true),
+               set_config('tcp_keepalives_count', probes[3], true)) END;
 END $$;
 
 -- An account that was granted the older routines one by one must not need these. They run with their caller's rights.
 GRANT EXECUTE ON FUNCTION holdfast_silence, holdfast_fence_base, holdfast_earlier_holder, holdfast_end_if_silent, holdfast_lock_until,
-    holdfast_await_name, holdfast_has_room, holdfast_announce, holdfast_pass_unannounced, holdfast_keep_alive TO PUBLIC;
+    holdfast_await_name, holdfast_has_room, holdfast_announce, holdfast_pass_unannounced, holdfast_probes, holdfast_keep_alive TO PUBLIC;
 
 -- Guards. holdfast_open calls holdfast_join, and plain SQL may call either guard.
 
@@ -390,9 +407,9 @@ CREATE OR REPLACE FUNCTION holdfast_has_read() RETURNS boolean LANGUAGE sql AS $
                    WHERE l.pid = pg_backend_pid() AND c.oid >= 16384 AND NOT starts_with(c.relname, 'holdfast_'))
 $$;
 
--- An older grant may have had a successor whose row is pruned by now.
+-- Whether the grant's age is between -1 and 7 days. An older grant may have had a successor whose row is pruned by now.
 CREATE OR REPLACE FUNCTION holdfast_is_recent(stamp text) RETURNS boolean LANGUAGE sql AS $$
-    SELECT date_part('epoch', clock_timestamp()) - substr(stamp, 58, 10)::float8 BETWEEN -86400 AND 7 * 86400
+    SELECT abs(date_part('epoch', clock_timestamp()) - split_part(stamp, '-', 4)::float8 / 1000 - 3 * 86400) <= 4 * 86400
 $$;
 
 -- Writes the name's row, and so locks it until the transaction ends.
@@ -402,14 +419,14 @@ DECLARE
     is_announced boolean;
 BEGIN
     IF (mine COLLATE "C" LIKE 'hs1-________________________________-___________________-_____________-________________'
-        AND mine COLLATE "C" ~ '^hs1-[0-9a-f]+-0*[1-9][0-9]*-[0-9]+-[0-9a-f]+$') IS NOT TRUE THEN
+        AND mine COLLATE "C" ~ '^[^-]+-[0-9a-f]+-0*[1-9][0-9]*-[0-9]+-[0-9a-f]+$') IS NOT TRUE THEN
         PERFORM holdfast_refuse('LK003', 'not a stamp: pass the text of hf_stamp(), lock.stamp or HOLDFAST_STAMP');
     END IF;
     is_announced := holdfast_announce(mine);
 
     -- The usual case: the grant is recent, and its predecessor had finished when this transaction began.
     IF holdfast_is_recent(mine) THEN
-        INSERT INTO holdfast_guards AS g VALUES (substr(mine, 5, 32), mine, clock_timestamp(), holdfast_alone_at())
+        INSERT INTO holdfast_guards AS g VALUES (split_part(mine, '-', 2), mine, clock_timestamp(), holdfast_alone_at())
         ON CONFLICT (name) DO UPDATE SET stamp = mine, used_at = excluded.used_at, alone_at = excluded.alone_at
             WHERE g.stamp <= mine AND g.used_at < now();
         IF FOUND THEN
@@ -441,13 +458,13 @@ DECLARE
     is_announced boolean;
 BEGIN
     IF mine COLLATE "C" LIKE 'hs1-________________________________-___________________-_____________-________________'
-       AND mine COLLATE "C" ~ '^hs1-[0-9a-f]+-0*[1-9][0-9]*-[0-9]+-[0-9a-f]+$' THEN
+       AND mine COLLATE "C" ~ '^[^-]+-[0-9a-f]+-0*[1-9][0-9]*-[0-9]+-[0-9a-f]+$' THEN
         is_announced := holdfast_announce(mine);
         IF is_announced AND wait_ms < 1000 THEN -- the name is free, but its row may be being pruned
             wait := holdfast_limit_wait(1000);
         END IF;
         INSERT INTO holdfast_guards AS g
-        SELECT substr(mine, 5, 32), mine, clock_timestamp(), holdfast_alone_at() WHERE holdfast_is_recent(mine)
+        SELECT split_part(mine, '-', 2), mine, clock_timestamp(), holdfast_alone_at() WHERE holdfast_is_recent(mine)
         ON CONFLICT (name) DO UPDATE SET stamp = mine, used_at = excluded.used_at, alone_at = excluded.alone_at
             WHERE g.stamp <= mine;
     END IF;
@@ -461,8 +478,12 @@ END $$;
 -- The name of a key's mark. A key that this database's text cannot hold unchanged is replaced by its digest.
 CREATE OR REPLACE FUNCTION holdfast_mark_name(hex_key text) RETURNS text LANGUAGE plpgsql AS $$
 DECLARE
-    key bytea := decode(hex_key, 'hex');
+    key     bytea := decode(hex_key, 'hex');
+    escaped text := encode(key, 'escape');
 BEGIN
+    IF octet_length(escaped) = length(key) THEN -- it is ASCII, so it needs no handler, which costs a subtransaction
+        RETURN escaped;
+    END IF;
     BEGIN
         IF convert_to(convert_from(key, 'UTF8'), 'UTF8') = key THEN
             RETURN convert_from(key, 'UTF8');
@@ -519,11 +540,11 @@ DECLARE
     mine  text[] := string_to_array(nullif(stamps, '-'), ',');
     stamp text;
     state text := 'run';
-    done  text; -- an assignment is cheaper than PERFORM
+    done  text;
 BEGIN
-    IF (length(nonce) = 32 AND nonce ~ '^[0-9a-f]+$' AND stamps <> '' AND (stamps <> '-' OR hex_key <> '-')
-        AND hex_key ~ '^(-|[0-9a-f]+)$' AND (hex_key = '-' OR length(hex_key) % 2 = 0) AND length(hex_key) <= 4096
-        AND digest ~ '^(-|[0-9a-f]+)$' AND length(digest) <= 128 AND keep_ms BETWEEN 1 AND 1e14 AND wait_ms >= 0) IS NOT TRUE THEN
+    IF (octet_length(nonce) = 32 AND nonce ~ '^[0-9a-f]+$' AND stamps <> '' AND (stamps <> '-' OR hex_key <> '-')
+        AND hex_key ~ '^(-|[0-9a-f]+)$' AND (hex_key = '-' OR octet_length(hex_key) % 2 = 0) AND octet_length(hex_key) <= 4096
+        AND digest ~ '^(-|[0-9a-f]+)$' AND octet_length(digest) <= 128 AND keep_ms BETWEEN 1 AND 1e14 AND wait_ms >= 0) IS NOT TRUE THEN
         PERFORM holdfast_refuse('LK003', 'pass a nonce, stamps or a key of 1 to 2048 bytes, a request, keep_ms from 1 to 10^14, and wait_ms');
     END IF;
     SET CONSTRAINTS holdfast_at_commit DEFERRED;
@@ -547,15 +568,21 @@ END $$;
 CREATE OR REPLACE FUNCTION holdfast_close_mark(nonce text, job text, hex_result text) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
     prefix    text := '#holdfast-open-' || nonce;
+    bytes     bytea;
     is_closed boolean;
 BEGIN
-    IF (hex_result = '-' OR hex_result ~ '^[0-9a-f]+$' AND length(hex_result) % 2 = 0) IS NOT TRUE THEN
+    BEGIN
+        bytes := decode(nullif(hex_result, '-'), 'hex');
+    EXCEPTION WHEN invalid_parameter_value THEN -- a regular expression would double the time of a large result
+        NULL;
+    END;
+    IF (hex_result = '-' OR bytes <> '' AND octet_length(hex_result) = 2 * length(bytes)) IS NOT TRUE THEN
         PERFORM holdfast_refuse('LK003', 'pass the result in hexadecimal, or - for none');
     END IF;
     INSERT INTO holdfast_done AS d VALUES (job, '', NULL, '0', '-infinity')
     ON CONFLICT (name) DO UPDATE
-        SET request = substr(d.request, length(prefix) + 1), expires_at = clock_timestamp() + d.keep,
-            result = coalesce(decode(nullif(hex_result, '-'), 'hex'), convert_to(E'\x1eholdfast:bytes\n', 'UTF8'))
+        SET request = substr(d.request, octet_length(prefix) + 1), expires_at = clock_timestamp() + d.keep,
+            result = coalesce(bytes, convert_to(E'\x1eholdfast:bytes\n', 'UTF8'))
         WHERE starts_with(d.request, prefix)
     RETURNING d.result IS NOT NULL INTO is_closed;
     IF is_closed IS NOT TRUE THEN
@@ -569,23 +596,25 @@ CREATE OR REPLACE FUNCTION holdfast_close(nonce text, hex_key text, hex_result t
 DECLARE
     scope  text := nonce || hex_key || ';';
     scopes text := current_setting('holdfast.scopes', true);
+    done   text;
 BEGIN
     IF starts_with(scopes, scope) IS NOT TRUE THEN
         PERFORM holdfast_refuse('LK010', 'not the transaction that was opened: the work has committed it, rolled it back or shared its connection');
     END IF;
     IF hex_key <> '-' THEN
-        PERFORM holdfast_close_mark(nonce, holdfast_mark_name(hex_key), hex_result);
+        done := holdfast_close_mark(nonce, holdfast_mark_name(hex_key), hex_result);
     END IF;
-    scopes := set_config('holdfast.scopes', substr(scopes, length(scope) + 1), true);
+    done := set_config('holdfast.scopes', substr(scopes, octet_length(scope) + 1), true);
     RETURN 'hf1:' || nonce || ':closed';
 END $$;
 
 -- Transaction locks. Whether this transaction has written a row that it can see, perhaps under a savepoint. `writer` is
 -- the row's xmin, which has only the low 32 bits of an id.
-CREATE OR REPLACE FUNCTION holdfast_is_own(writer xid, used_at timestamptz) RETURNS boolean LANGUAGE sql AS $$
-    SELECT CASE WHEN used_at < now() THEN false
-                ELSE txid_status(txid_current() + (writer::text::bigint - txid_current())::bit(32)::int) = 'in progress' END IS TRUE
-$$;
+CREATE OR REPLACE FUNCTION holdfast_is_own(writer xid, used_at timestamptz) RETURNS boolean LANGUAGE plpgsql AS $$
+BEGIN
+    RETURN CASE WHEN used_at < now() THEN false
+                ELSE txid_status(txid_current() + (writer::text::bigint - txid_current())::bit(32)::int) = 'in progress' END IS TRUE;
+END $$;
 
 CREATE OR REPLACE FUNCTION holdfast_has_row(digest text) RETURNS boolean LANGUAGE plpgsql SET enable_seqscan = off AS $$
 BEGIN
@@ -604,7 +633,10 @@ DECLARE
     is_announced boolean;
 BEGIN
     SET CONSTRAINTS holdfast_at_commit DEFERRED;
-    FOR digest IN SELECT DISTINCT d COLLATE "C" FROM unnest(digests) d ORDER BY 1 LOOP
+    IF cardinality(digests) > 1 THEN
+        digests := ARRAY(SELECT DISTINCT d COLLATE "C" FROM unnest(digests) d ORDER BY 1);
+    END IF;
+    FOREACH digest IN ARRAY digests LOOP
         wait := holdfast_limit_wait(wait_ms - holdfast_ms_since(began));
         is_announced := holdfast_announce('hs1-' || digest || '-0000000000000000000');
         -- Even a free name may wait for the table to grow, or while its row is being pruned.
@@ -614,26 +646,29 @@ BEGIN
         ON CONFLICT (name) DO UPDATE
             SET stamp = CASE g.stamp WHEN '' THEN '' ELSE left(g.stamp, 71) || 'ffffffffffffffff' END,
                 used_at = clock_timestamp(), alone_at = alone
-            WHERE NOT holdfast_is_own(g.xmin, g.used_at);
+            WHERE g.used_at < now() OR NOT holdfast_is_own(g.xmin, g.used_at);
     END LOOP;
 END $$;
 
 -- Locks one name until the transaction ends. Clients pass '#holdfast-digests:' and a list, which no encoding can change.
 CREATE OR REPLACE FUNCTION holdfast_lock(name text, wait_ms bigint) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
-    digests text[] := string_to_array(substr(name, 19), ',');
+    list    text := substr(name, 19);
+    digests text[] := string_to_array(list, ',');
+    done    text;
 BEGIN
-    IF name COLLATE "C" ~ '^[[{].*[]}]$' THEN -- some drivers send an array as a text
-        PERFORM holdfast_refuse('LK003', 'this name looks like a list; write ARRAY[...], or cast the parameter to text[]');
-    ELSIF starts_with(name, '#holdfast-digests:') IS NOT TRUE THEN
-        PERFORM holdfast_lock(ARRAY[name], wait_ms);
-    ELSIF (wait_ms >= 0 AND length(name) = 17 + 33 * cardinality(digests) AND substr(name, 19) COLLATE "C" !~ '[^0-9a-f,]') IS NOT TRUE THEN
+    IF starts_with(name, '#holdfast-digests:') IS NOT TRUE THEN
+        IF name COLLATE "C" ~ '^[[{].*[]}]$' THEN -- some drivers send an array as a text
+            PERFORM holdfast_refuse('LK003', 'this name looks like a list; write ARRAY[...], or cast the parameter to text[]');
+        END IF;
+        done := holdfast_lock(ARRAY[name], wait_ms);
+    ELSIF (wait_ms >= 0 AND octet_length(list) = 33 * cardinality(digests) - 1 AND list COLLATE "C" !~ '[^0-9a-f,]') IS NOT TRUE THEN
         PERFORM holdfast_refuse('LK003', 'pass names or their digests, and a wait_ms of 0 or more');
     ELSIF current_setting('transaction_isolation') = 'read committed' THEN -- a handler would cost a subtransaction
-        PERFORM holdfast_lock_rows(digests, wait_ms);
+        done := holdfast_lock_rows(digests, wait_ms);
     ELSE
         BEGIN
-            PERFORM holdfast_lock_rows(digests, wait_ms);
+            done := holdfast_lock_rows(digests, wait_ms);
         EXCEPTION WHEN serialization_failure THEN
             PERFORM holdfast_refuse('LK008', 'the snapshot of this transaction has missed a holder of the lock; retry the whole transaction');
         END;
@@ -655,19 +690,39 @@ END $$;
 -- The lock around a client's work. The setting holdfast.works lists the tags. It is local, so it ends with the transaction,
 -- and with a rollback to an earlier savepoint.
 CREATE OR REPLACE FUNCTION holdfast_begin_work(tag text, digests text, wait_ms bigint) RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+    done text;
 BEGIN
-    PERFORM holdfast_lock('#holdfast-digests:' || digests, wait_ms),
-            set_config('holdfast.works', concat(current_setting('holdfast.works', true), '[', tag, ']'), true);
+    done := holdfast_lock('#holdfast-digests:' || digests, wait_ms);
+    done := set_config('holdfast.works', concat(current_setting('holdfast.works', true), '[', tag, ']'), true);
 END $$;
+
+-- The same in one request for a client that cannot send a savepoint with it. After an error, the transaction can go on. It
+-- answers 'hf1:TAG:' and then 'locked', or the error's SQLSTATE and message. With the tag '-', it only locks.
+CREATE OR REPLACE FUNCTION holdfast_try_work(tag text, digests text, wait_ms bigint) RETURNS text LANGUAGE plpgsql AS $$
+DECLARE
+    done text;
+BEGIN
+    IF tag = '-' THEN
+        done := holdfast_lock('#holdfast-digests:' || digests, wait_ms);
+    ELSE
+        done := holdfast_begin_work(tag, digests, wait_ms);
+    END IF;
+    RETURN 'hf1:' || tag || ':locked';
+EXCEPTION WHEN OTHERS OR query_canceled THEN
+    RETURN 'hf1:' || tag || ':' || SQLSTATE || SQLERRM;
+END $$;
+GRANT EXECUTE ON FUNCTION holdfast_try_work TO PUBLIC;
 
 CREATE OR REPLACE FUNCTION holdfast_end_work(tag text) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
     works text := current_setting('holdfast.works', true);
+    entry text := concat('[', tag, ']');
 BEGIN
-    IF (strpos(works, '[' || tag || ']') > 0) IS NOT TRUE THEN
+    IF (strpos(works, entry) > 0) IS NOT TRUE THEN
         PERFORM holdfast_refuse('LK010', 'the work has lost the lock by a commit or a rollback; its writes may have committed');
     END IF;
-    works := set_config('holdfast.works', replace(works, '[' || tag || ']', ''), true);
+    works := set_config('holdfast.works', replace(works, entry, ''), true);
 END $$;
 
 -- Deletes the expired rows from 32 pages of each table, chosen by chance, so that it needs neither an index nor a note of its
@@ -793,19 +848,42 @@ END $$;
 -- Protected tables. The setting holdfast.passed lists the guards and marks that this transaction has passed. Each entry has
 -- '<', the id of their schema and ':', and for a guard its name and a comma. The setting is local, so it ends with the lock
 -- on the guard's row. A trigger keeps the list, so a database without rules does not pay for it.
+--
+-- Each use of a setting copies and searches it whole. So after about 100 guards, the entries go to one of 256 further lists,
+-- by their name's hash.
 CREATE OR REPLACE FUNCTION holdfast_note_pass() RETURNS trigger LANGUAGE plpgsql AS $$
 DECLARE
-    passed text := coalesce(current_setting('holdfast.passed', true), '');
-    entry  text := '<' || to_regnamespace(quote_ident(TG_TABLE_SCHEMA))::oid || ':';
+    list    text := 'holdfast.passed';
+    passed  text := current_setting(list, true);
+    entry   text := '<' || to_regnamespace(quote_ident(TG_TABLE_SCHEMA))::oid || ':';
+    further text;
 BEGIN
     IF TG_TABLE_NAME = 'holdfast_guards' THEN
-        -- The old rows of a dump would make the list so long that the restore stalls.
+        IF octet_length(passed) > 4096 AND strpos(passed, entry) > 0 THEN
+            further := 'holdfast.passed_' || (hashtext(NEW.name) & 255);
+            IF current_setting(further, true) <> '' THEN
+                list := further;
+            ELSIF NOT holdfast_has_older_checks() THEN
+                list := further;
+            END IF;
+            passed := current_setting(list, true);
+        END IF;
+        -- The old rows of a dump would make the lists so long that the restore stalls.
         entry := CASE WHEN NEW.used_at > now() - interval '1 minute' THEN entry || NEW.name || ',' END;
     END IF;
-    IF strpos(passed, entry) = 0 THEN
-        passed := set_config('holdfast.passed', passed || entry, true);
+    IF strpos(coalesce(passed, ''), entry) = 0 THEN
+        passed := set_config(list, concat(passed, entry), true);
     END IF;
     RETURN NULL;
+END $$;
+
+-- Whether a rule that is not bound may still have the checks of 0.9.0, which read only the first list.
+CREATE OR REPLACE FUNCTION holdfast_has_older_checks() RETURNS boolean LANGUAGE plpgsql AS $$
+BEGIN
+    RETURN EXISTS (SELECT FROM pg_proc p JOIN pg_depend ON refclassid = p.tableoid AND refobjid = p.oid
+                   WHERE proname IN ('holdfast_may_write', 'holdfast_may_update'));
+EXCEPTION WHEN insufficient_privilege THEN
+    RETURN true;
 END $$;
 
 -- Lets this transaction write to protected tables.
@@ -822,9 +900,12 @@ DECLARE
     prefix  text := '<' || place::oid || ':';
     has_all boolean := strpos(passed, prefix) > 0;
     lock    text;
+    digest  text;
 BEGIN
     FOREACH lock IN ARRAY locks LOOP
-        has_all := has_all AND strpos(passed, prefix || left(encode(sha256(convert_to(lock, 'UTF8')), 'hex'), 32)) > 0;
+        digest := left(encode(sha256(convert_to(lock, 'UTF8')), 'hex'), 32);
+        has_all := has_all AND (strpos(current_setting('holdfast.passed_' || (hashtext(digest) & 255), true), prefix || digest) > 0
+                                OR strpos(passed, prefix || digest) > 0);
     END LOOP;
     RETURN (has_all OR current_setting('holdfast.bypass', true) = 'true') IS TRUE;
 END $$;
@@ -835,10 +916,10 @@ CREATE OR REPLACE FUNCTION holdfast_may_update_in(place regnamespace, is_changed
 LANGUAGE plpgsql STABLE AS $$
 BEGIN
     RETURN (NOT is_changed AND old_lock IS NOT DISTINCT FROM new_lock
-            OR strpos(current_setting('holdfast.passed', true), '<' || place::oid || ':' || left(encode(sha256(convert_to(old_lock, 'UTF8')), 'hex'), 32)) > 0
-               AND (new_lock = old_lock
-                    OR strpos(current_setting('holdfast.passed', true), '<' || place::oid || ':' || left(encode(sha256(convert_to(new_lock, 'UTF8')), 'hex'), 32)) > 0)
-            OR current_setting('holdfast.bypass', true) = 'true') IS TRUE;
+            OR new_lock = old_lock
+               AND strpos(current_setting('holdfast.passed', true), '<' || place::oid || ':' || left(encode(sha256(convert_to(old_lock, 'UTF8')), 'hex'), 32)) > 0
+            OR current_setting('holdfast.bypass', true) = 'true'
+            OR holdfast_may_write_in(place, ARRAY[old_lock, new_lock])) IS TRUE;
 END $$;
 
 -- Runs only for a write that has failed the check. Its argument is the rule as JSON.
@@ -1126,7 +1207,7 @@ END $$;
 
 GRANT EXECUTE ON FUNCTION holdfast_blocks_others, holdfast_await_blockers, holdfast_lock_tables, holdfast_has_columns, holdfast_broken,
     holdfast_record_rule, holdfast_may_write_in, holdfast_may_update_in, holdfast_note_passes, holdfast_create_check,
-    holdfast_create_checks, holdfast_set_rule TO PUBLIC;
+    holdfast_create_checks, holdfast_set_rule, holdfast_has_older_checks TO PUBLIC;
 
 -- What an installation does for the rules that are there.
 
@@ -1173,12 +1254,12 @@ CREATE OR REPLACE FUNCTION holdfast_schema_digest(place oid) RETURNS text LANGUA
         SELECT 'holdfast_' || unnest('{
             add_check, add_checks, alone_at, announce, at_commit, await_blockers, await_name, before_commit, begin_work,
             blocks_others, broken, bypass, check_commit, check_rule, close, close_mark, complete, create_check,
-            create_checks, earlier_holder, end_if_silent, end_work, fence_base, guard, has_columns, has_read, has_room, has_row,
-            is_own, is_recent, join, keep_alive, limit_wait, lock, lock_of, lock_rows, lock_tables, lock_until,
-            locks_for, mark_name, may_update, may_update_in, may_write, may_write_in, ms_since, note_bound_pass,
-            note_pass, note_passes, once, open, open_mark, pass_unannounced, prepare_first_rule, protect, protect_bound,
-            protected, prune, record_rule, refuse, schema_digest, set_note_triggers, set_rule, silence, sweep,
-            take_over, try_once, unguarded
+            create_checks, earlier_holder, end_if_silent, end_work, fence_base, guard, has_columns, has_older_checks,
+            has_read, has_room, has_row, is_own, is_recent, join, keep_alive, limit_wait, lock, lock_of, lock_rows,
+            lock_tables, lock_until, locks_for, mark_name, may_update, may_update_in, may_write, may_write_in, ms_since,
+            note_bound_pass, note_pass, note_passes, once, open, open_mark, pass_unannounced, prepare_first_rule,
+            probes, protect, protect_bound, protected, prune, record_rule, refuse, schema_digest, set_note_triggers,
+            set_rule, silence, sweep, take_over, try_once, try_work, unguarded
         }'::text[])
     )), triggers AS (SELECT proname FROM pg_trigger JOIN routines ON routines.oid = tgfoid)
     SELECT encode(sha256(convert_to(concat(

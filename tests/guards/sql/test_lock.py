@@ -373,6 +373,36 @@ def test_the_work_has_a_proof_only_in_its_own_transaction(new, end):
         new("end_work", "b")
 
 
+@only("postgresql")
+def test_a_try_answers_with_its_error_and_keeps_no_name(old, new):
+    def try_work(*names):
+        return new("SELECT holdfast_try_work('a', ?, 0)", ",".join(map(digest, names)))[0][0]
+
+    free, taken = sorted(["a", "b"], key=digest)
+    hold(old, taken)
+    new.begin()
+    assert try_work(free, taken).startswith("hf1:a:55P03")
+    lock(old, free, wait_ms=0)
+    old("COMMIT")
+    assert try_work(free, taken) == "hf1:a:locked"
+    new("end_work", "a")
+    new("COMMIT")
+
+
+@only("postgresql")
+def test_a_check_searches_a_short_list_however_many_names_are_locked(protected):
+    protected("INSERT INTO account SELECT id, 0 FROM generate_series(2, 1001) id, holdfast_bypass()")
+    names = [f"account:{number}" for number in range(1, 1001)]
+    with locked(protected, *names):
+        protected("UPDATE account SET balance = 10 WHERE id <= 1000; DELETE FROM account WHERE id = 1000")
+        assert protected("SELECT length(current_setting('holdfast.passed'))")[0][0] < 5000
+        with refused("account:1001"):
+            protected("UPDATE account SET balance = 10")
+    last = max(names[:-1], key=digest).removeprefix("account:")
+    with locked(protected, "other"), refused(f"account:{last}"):
+        protected(f"UPDATE account SET balance = 20 WHERE id = {last}")
+
+
 @pytest.mark.parametrize("routine", SCOPES)
 def test_it_combines_with_a_key(protected, routine):
     for _ in range(2):

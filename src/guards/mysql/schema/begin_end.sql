@@ -4,11 +4,10 @@
 CREATE PROCEDURE IF NOT EXISTS holdfast_end(nonce VARBINARY(255), hex_result LONGBLOB, leaves_witness BOOLEAN)
 COMMENT 'revision 01'
 BEGIN
-    DECLARE is_same BOOLEAN DEFAULT FALSE;
+    DECLARE is_same BOOLEAN DEFAULT LEFT(@holdfast_passed, 32) = nonce AND LENGTH(@holdfast_scopes) = 0;
     DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN CALL holdfast_abort(); RESIGNAL; END;
     DECLARE CONTINUE HANDLER FOR 1305 SET is_same = FALSE;
 
-    SET is_same = LEFT(@holdfast_passed, 32) = nonce AND LENGTH(@holdfast_scopes) = 0;
     SET @holdfast_passed = NULL, @holdfast_works = NULL, @holdfast_answer = NULL;
     IF @holdfast_completion IS NOT NULL THEN
         SET completion_type = @holdfast_completion, @holdfast_completion = NULL;
@@ -75,8 +74,8 @@ BEGIN
     WHILE stamps <> '-' AND next_stamp <= LENGTH(stamps) DO
         BEGIN
             DECLARE mine VARBINARY(88) DEFAULT SUBSTRING_INDEX(SUBSTR(stamps, next_stamp, 88), ',', 1);
-            DECLARE ended, message VARCHAR(255) CHARACTER SET utf8mb4;
             DECLARE EXIT HANDLER FOR 1205 waiting: BEGIN
+                DECLARE ended, message VARCHAR(255) CHARACTER SET utf8mb4;
                 -- A rollback loses the place in the queue, so by default this first waits for the rest of the silence.
                 -- Without a setting, holdfast_silence reads no row, and so does not fix the snapshot.
                 BEGIN

@@ -36,10 +36,11 @@ BEGIN
     SET innodb_lock_wait_timeout = own_wait;
     -- The SELECT reads the transaction's snapshot. The UPDATE reads the newest row.
     SELECT uses INTO seen FROM holdfast_guards WHERE name = digest;
+    -- It admits the same stamp, or a higher one that is recent. MariaDB pays for each mention of a variable here.
     UPDATE holdfast_guards
     SET stamp = mine, used_s = UNIX_TIMESTAMP(), uses = (((uses >> 58) + 1) MOD 31) << 58 | signature << 26 | ((uses + 1) & 33554431)
     WHERE name = digest AND uses = seen
-      AND (stamp = mine OR stamp < mine AND UNIX_TIMESTAMP() - SUBSTR(mine, 58, 10) BETWEEN -86400 AND 604799);
+      AND STRCMP(mine, stamp) IN (0, UNIX_TIMESTAMP() - SUBSTR(mine, 58, 10) BETWEEN -86400 AND 604799);
     IF ROW_COUNT() <> 1 THEN
         BEGIN
             DECLARE own, highest VARBINARY(87) DEFAULT mine;

@@ -23,11 +23,14 @@ END LOOP;
 CREATE OR REPLACE FUNCTION holdfast_check_commit() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     -- On a coarse clock, a later COMMIT can have the same time. An automatic commit has the guard's own text, or none.
-    IF NEW.alone_at = statement_timestamp() AND (current_query() COLLATE "C" ~* 'holdfast_') IS NOT FALSE THEN
-        PERFORM holdfast_refuse('LK004', 'no transaction: turn autocommit off, or send BEGIN first');
-    ELSIF current_setting('holdfast.scopes', true) <> '' AND current_query() !~* E'set\\s+constraints' THEN
-        PERFORM holdfast_refuse('LK011', 'the work tried to commit before holdfast_close, and is rolled back; remove that commit');
-    ELSIF TG_TABLE_NAME = 'holdfast_guards' THEN
+    IF NEW.alone_at = statement_timestamp() OR current_setting('holdfast.scopes', true) <> '' THEN
+        IF NEW.alone_at = statement_timestamp() AND (current_query() COLLATE "C" ~* 'holdfast_') IS NOT FALSE THEN
+            PERFORM holdfast_refuse('LK004', 'no transaction: turn autocommit off, or send BEGIN first');
+        ELSIF current_setting('holdfast.scopes', true) <> '' AND current_query() !~* E'set\\s+constraints' THEN
+            PERFORM holdfast_refuse('LK011', 'the work tried to commit before holdfast_close, and is rolled back; remove that commit');
+        END IF;
+    END IF;
+    IF TG_TABLE_NAME = 'holdfast_guards' THEN
         -- The next holder compares this time with the start of its own transaction. A dump is restored without a search_path.
         IF clock_timestamp() - NEW.used_at > interval '1 ms' AND current_schema() IS NOT NULL THEN
             INSERT INTO holdfast_guards VALUES (NEW.name, NEW.stamp, clock_timestamp())

@@ -6,9 +6,9 @@ CREATE OR REPLACE FUNCTION holdfast_has_read() RETURNS boolean LANGUAGE sql AS $
                    WHERE l.pid = pg_backend_pid() AND c.oid >= 16384 AND NOT starts_with(c.relname, 'holdfast_'))
 $$;
 
--- An older grant may have had a successor whose row is pruned by now.
+-- Whether the grant's age is between -1 and 7 days. An older grant may have had a successor whose row is pruned by now.
 CREATE OR REPLACE FUNCTION holdfast_is_recent(stamp text) RETURNS boolean LANGUAGE sql AS $$
-    SELECT date_part('epoch', clock_timestamp()) - substr(stamp, 58, 10)::float8 BETWEEN -86400 AND 7 * 86400
+    SELECT abs(date_part('epoch', clock_timestamp()) - split_part(stamp, '-', 4)::float8 / 1000 - 3 * 86400) <= 4 * 86400
 $$;
 
 -- Writes the name's row, and so locks it until the transaction ends.
@@ -18,14 +18,14 @@ DECLARE
     is_announced boolean;
 BEGIN
     IF (mine COLLATE "C" LIKE 'hs1-________________________________-___________________-_____________-________________'
-        AND mine COLLATE "C" ~ '^hs1-[0-9a-f]+-0*[1-9][0-9]*-[0-9]+-[0-9a-f]+$') IS NOT TRUE THEN
+        AND mine COLLATE "C" ~ '^[^-]+-[0-9a-f]+-0*[1-9][0-9]*-[0-9]+-[0-9a-f]+$') IS NOT TRUE THEN
         PERFORM holdfast_refuse('LK003', 'not a stamp: pass the text of hf_stamp(), lock.stamp or HOLDFAST_STAMP');
     END IF;
     is_announced := holdfast_announce(mine);
 
     -- The usual case: the grant is recent, and its predecessor had finished when this transaction began.
     IF holdfast_is_recent(mine) THEN
-        INSERT INTO holdfast_guards AS g VALUES (substr(mine, 5, 32), mine, clock_timestamp(), holdfast_alone_at())
+        INSERT INTO holdfast_guards AS g VALUES (split_part(mine, '-', 2), mine, clock_timestamp(), holdfast_alone_at())
         ON CONFLICT (name) DO UPDATE SET stamp = mine, used_at = excluded.used_at, alone_at = excluded.alone_at
             WHERE g.stamp <= mine AND g.used_at < now();
         IF FOUND THEN
@@ -57,13 +57,13 @@ DECLARE
     is_announced boolean;
 BEGIN
     IF mine COLLATE "C" LIKE 'hs1-________________________________-___________________-_____________-________________'
-       AND mine COLLATE "C" ~ '^hs1-[0-9a-f]+-0*[1-9][0-9]*-[0-9]+-[0-9a-f]+$' THEN
+       AND mine COLLATE "C" ~ '^[^-]+-[0-9a-f]+-0*[1-9][0-9]*-[0-9]+-[0-9a-f]+$' THEN
         is_announced := holdfast_announce(mine);
         IF is_announced AND wait_ms < 1000 THEN -- the name is free, but its row may be being pruned
             wait := holdfast_limit_wait(1000);
         END IF;
         INSERT INTO holdfast_guards AS g
-        SELECT substr(mine, 5, 32), mine, clock_timestamp(), holdfast_alone_at() WHERE holdfast_is_recent(mine)
+        SELECT split_part(mine, '-', 2), mine, clock_timestamp(), holdfast_alone_at() WHERE holdfast_is_recent(mine)
         ON CONFLICT (name) DO UPDATE SET stamp = mine, used_at = excluded.used_at, alone_at = excluded.alone_at
             WHERE g.stamp <= mine;
     END IF;

@@ -11,7 +11,11 @@ $$;
 
 -- The SET clause of the calling function restores the session's own timeout, in which 0 means for ever. The wait ends
 -- before statement_timeout does, because that error looks like a cancellation.
-CREATE OR REPLACE FUNCTION holdfast_limit_wait(wait_ms bigint) RETURNS text LANGUAGE sql AS $$
-    SELECT set_config('lock_timeout', greatest(least(greatest(wait_ms, 1), 2147483647, CASE WHEN current_setting('statement_timeout') <> '0' THEN
-        (900 * date_part('epoch', current_setting('statement_timeout')::interval))::bigint - holdfast_ms_since(statement_timestamp()) END), 1)::text, true)
-$$;
+CREATE OR REPLACE FUNCTION holdfast_limit_wait(wait_ms bigint) RETURNS text LANGUAGE plpgsql AS $$
+BEGIN
+    IF current_setting('statement_timeout') <> '0' THEN
+        wait_ms := least(greatest(wait_ms, 1),
+            (900 * date_part('epoch', current_setting('statement_timeout')::interval))::bigint - holdfast_ms_since(statement_timestamp()));
+    END IF;
+    RETURN set_config('lock_timeout', least(greatest(wait_ms, 1), 2147483647)::text, true);
+END $$;

@@ -3,8 +3,12 @@
 -- The name of a key's mark. A key that this database's text cannot hold unchanged is replaced by its digest.
 CREATE OR REPLACE FUNCTION holdfast_mark_name(hex_key text) RETURNS text LANGUAGE plpgsql AS $$
 DECLARE
-    key bytea := decode(hex_key, 'hex');
+    key     bytea := decode(hex_key, 'hex');
+    escaped text := encode(key, 'escape');
 BEGIN
+    IF octet_length(escaped) = length(key) THEN -- it is ASCII, so it needs no handler, which costs a subtransaction
+        RETURN escaped;
+    END IF;
     BEGIN
         IF convert_to(convert_from(key, 'UTF8'), 'UTF8') = key THEN
             RETURN convert_from(key, 'UTF8');
@@ -61,11 +65,11 @@ DECLARE
     mine  text[] := string_to_array(nullif(stamps, '-'), ',');
     stamp text;
     state text := 'run';
-    done  text; -- an assignment is cheaper than PERFORM
+    done  text;
 BEGIN
-    IF (length(nonce) = 32 AND nonce ~ '^[0-9a-f]+$' AND stamps <> '' AND (stamps <> '-' OR hex_key <> '-')
-        AND hex_key ~ '^(-|[0-9a-f]+)$' AND (hex_key = '-' OR length(hex_key) % 2 = 0) AND length(hex_key) <= 4096
-        AND digest ~ '^(-|[0-9a-f]+)$' AND length(digest) <= 128 AND keep_ms BETWEEN 1 AND 1e14 AND wait_ms >= 0) IS NOT TRUE THEN
+    IF (octet_length(nonce) = 32 AND nonce ~ '^[0-9a-f]+$' AND stamps <> '' AND (stamps <> '-' OR hex_key <> '-')
+        AND hex_key ~ '^(-|[0-9a-f]+)$' AND (hex_key = '-' OR octet_length(hex_key) % 2 = 0) AND octet_length(hex_key) <= 4096
+        AND digest ~ '^(-|[0-9a-f]+)$' AND octet_length(digest) <= 128 AND keep_ms BETWEEN 1 AND 1e14 AND wait_ms >= 0) IS NOT TRUE THEN
         PERFORM holdfast_refuse('LK003', 'pass a nonce, stamps or a key of 1 to 2048 bytes, a request, keep_ms from 1 to 10^14, and wait_ms');
     END IF;
     SET CONSTRAINTS holdfast_at_commit DEFERRED;
@@ -89,15 +93,21 @@ END $$;
 CREATE OR REPLACE FUNCTION holdfast_close_mark(nonce text, job text, hex_result text) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
     prefix    text := '#holdfast-open-' || nonce;
+    bytes     bytea;
     is_closed boolean;
 BEGIN
-    IF (hex_result = '-' OR hex_result ~ '^[0-9a-f]+$' AND length(hex_result) % 2 = 0) IS NOT TRUE THEN
+    BEGIN
+        bytes := decode(nullif(hex_result, '-'), 'hex');
+    EXCEPTION WHEN invalid_parameter_value THEN -- a regular expression would double the time of a large result
+        NULL;
+    END;
+    IF (hex_result = '-' OR bytes <> '' AND octet_length(hex_result) = 2 * length(bytes)) IS NOT TRUE THEN
         PERFORM holdfast_refuse('LK003', 'pass the result in hexadecimal, or - for none');
     END IF;
     INSERT INTO holdfast_done AS d VALUES (job, '', NULL, '0', '-infinity')
     ON CONFLICT (name) DO UPDATE
-        SET request = substr(d.request, length(prefix) + 1), expires_at = clock_timestamp() + d.keep,
-            result = coalesce(decode(nullif(hex_result, '-'), 'hex'), convert_to(E'\x1eholdfast:bytes\n', 'UTF8'))
+        SET request = substr(d.request, octet_length(prefix) + 1), expires_at = clock_timestamp() + d.keep,
+            result = coalesce(bytes, convert_to(E'\x1eholdfast:bytes\n', 'UTF8'))
         WHERE starts_with(d.request, prefix)
     RETURNING d.result IS NOT NULL INTO is_closed;
     IF is_closed IS NOT TRUE THEN
@@ -111,13 +121,14 @@ CREATE OR REPLACE FUNCTION holdfast_close(nonce text, hex_key text, hex_result t
 DECLARE
     scope  text := nonce || hex_key || ';';
     scopes text := current_setting('holdfast.scopes', true);
+    done   text;
 BEGIN
     IF starts_with(scopes, scope) IS NOT TRUE THEN
         PERFORM holdfast_refuse('LK010', 'not the transaction that was opened: the work has committed it, rolled it back or shared its connection');
     END IF;
     IF hex_key <> '-' THEN
-        PERFORM holdfast_close_mark(nonce, holdfast_mark_name(hex_key), hex_result);
+        done := holdfast_close_mark(nonce, holdfast_mark_name(hex_key), hex_result);
     END IF;
-    scopes := set_config('holdfast.scopes', substr(scopes, length(scope) + 1), true);
+    done := set_config('holdfast.scopes', substr(scopes, octet_length(scope) + 1), true);
     RETURN 'hf1:' || nonce || ':closed';
 END $$;

@@ -1,19 +1,42 @@
 -- Protected tables. The setting holdfast.passed lists the guards and marks that this transaction has passed. Each entry has
 -- '<', the id of their schema and ':', and for a guard its name and a comma. The setting is local, so it ends with the lock
 -- on the guard's row. A trigger keeps the list, so a database without rules does not pay for it.
+--
+-- Each use of a setting copies and searches it whole. So after about 100 guards, the entries go to one of 256 further lists,
+-- by their name's hash.
 CREATE OR REPLACE FUNCTION holdfast_note_pass() RETURNS trigger LANGUAGE plpgsql AS $$
 DECLARE
-    passed text := coalesce(current_setting('holdfast.passed', true), '');
-    entry  text := '<' || to_regnamespace(quote_ident(TG_TABLE_SCHEMA))::oid || ':';
+    list    text := 'holdfast.passed';
+    passed  text := current_setting(list, true);
+    entry   text := '<' || to_regnamespace(quote_ident(TG_TABLE_SCHEMA))::oid || ':';
+    further text;
 BEGIN
     IF TG_TABLE_NAME = 'holdfast_guards' THEN
-        -- The old rows of a dump would make the list so long that the restore stalls.
+        IF octet_length(passed) > 4096 AND strpos(passed, entry) > 0 THEN
+            further := 'holdfast.passed_' || (hashtext(NEW.name) & 255);
+            IF current_setting(further, true) <> '' THEN
+                list := further;
+            ELSIF NOT holdfast_has_older_checks() THEN
+                list := further;
+            END IF;
+            passed := current_setting(list, true);
+        END IF;
+        -- The old rows of a dump would make the lists so long that the restore stalls.
         entry := CASE WHEN NEW.used_at > now() - interval '1 minute' THEN entry || NEW.name || ',' END;
     END IF;
-    IF strpos(passed, entry) = 0 THEN
-        passed := set_config('holdfast.passed', passed || entry, true);
+    IF strpos(coalesce(passed, ''), entry) = 0 THEN
+        passed := set_config(list, concat(passed, entry), true);
     END IF;
     RETURN NULL;
+END $$;
+
+-- Whether a rule that is not bound may still have the checks of 0.9.0, which read only the first list.
+CREATE OR REPLACE FUNCTION holdfast_has_older_checks() RETURNS boolean LANGUAGE plpgsql AS $$
+BEGIN
+    RETURN EXISTS (SELECT FROM pg_proc p JOIN pg_depend ON refclassid = p.tableoid AND refobjid = p.oid
+                   WHERE proname IN ('holdfast_may_write', 'holdfast_may_update'));
+EXCEPTION WHEN insufficient_privilege THEN
+    RETURN true;
 END $$;
 
 -- Lets this transaction write to protected tables.
@@ -30,9 +53,12 @@ DECLARE
     prefix  text := '<' || place::oid || ':';
     has_all boolean := strpos(passed, prefix) > 0;
     lock    text;
+    digest  text;
 BEGIN
     FOREACH lock IN ARRAY locks LOOP
-        has_all := has_all AND strpos(passed, prefix || left(encode(sha256(convert_to(lock, 'UTF8')), 'hex'), 32)) > 0;
+        digest := left(encode(sha256(convert_to(lock, 'UTF8')), 'hex'), 32);
+        has_all := has_all AND (strpos(current_setting('holdfast.passed_' || (hashtext(digest) & 255), true), prefix || digest) > 0
+                                OR strpos(passed, prefix || digest) > 0);
     END LOOP;
     RETURN (has_all OR current_setting('holdfast.bypass', true) = 'true') IS TRUE;
 END $$;
@@ -43,10 +69,10 @@ CREATE OR REPLACE FUNCTION holdfast_may_update_in(place regnamespace, is_changed
 LANGUAGE plpgsql STABLE AS $$
 BEGIN
     RETURN (NOT is_changed AND old_lock IS NOT DISTINCT FROM new_lock
-            OR strpos(current_setting('holdfast.passed', true), '<' || place::oid || ':' || left(encode(sha256(convert_to(old_lock, 'UTF8')), 'hex'), 32)) > 0
-               AND (new_lock = old_lock
-                    OR strpos(current_setting('holdfast.passed', true), '<' || place::oid || ':' || left(encode(sha256(convert_to(new_lock, 'UTF8')), 'hex'), 32)) > 0)
-            OR current_setting('holdfast.bypass', true) = 'true') IS TRUE;
+            OR new_lock = old_lock
+               AND strpos(current_setting('holdfast.passed', true), '<' || place::oid || ':' || left(encode(sha256(convert_to(old_lock, 'UTF8')), 'hex'), 32)) > 0
+            OR current_setting('holdfast.bypass', true) = 'true'
+            OR holdfast_may_write_in(place, ARRAY[old_lock, new_lock])) IS TRUE;
 END $$;
 
 -- Runs only for a write that has failed the check. Its argument is the rule as JSON.

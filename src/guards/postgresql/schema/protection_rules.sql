@@ -198,4 +198,4 @@ END $$;
 
 GRANT EXECUTE ON FUNCTION holdfast_blocks_others, holdfast_await_blockers, holdfast_lock_tables, holdfast_has_columns, holdfast_broken,
     holdfast_record_rule, holdfast_may_write_in, holdfast_may_update_in, holdfast_note_passes, holdfast_create_check,
-    holdfast_create_checks, holdfast_set_rule TO PUBLIC;
+    holdfast_create_checks, holdfast_set_rule, holdfast_has_older_checks TO PUBLIC;

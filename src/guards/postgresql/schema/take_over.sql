@@ -26,7 +26,7 @@ END $$;
 -- Nobody can read an uncommitted stamp, so a transaction announces it with three advisory locks. The exclusive one stands
 -- for the name. The keys of two shared ones end with the fence's first 9 and last 10 digits, which are part 0 and part 1.
 CREATE OR REPLACE FUNCTION holdfast_fence_base(name_key bigint, part int) RETURNS bigint LANGUAGE sql IMMUTABLE AS $$
-    SELECT ((name_key & 268435455) * 2 + part) * 10000000000
+    SELECT (name_key & 268435455) * 20000000000 + part * 10000000000
 $$;
 
 -- The process that has announced this name with a lower fence, or NULL. Any other lock that happens to lie in the same
@@ -150,31 +150,35 @@ $$;
 CREATE OR REPLACE FUNCTION holdfast_announce(mine text) RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
     -- The table's id keeps tenants apart.
-    name_key  bigint := hashtextextended(substr(mine, 5, 32) COLLATE "C", 'holdfast_guards'::regclass::oid::bigint);
-    announced int;
-    doubles   boolean;
+    name_key   bigint := hashtextextended(split_part(mine, '-', 2) COLLATE "C", 'holdfast_guards'::regclass::oid::bigint);
+    fence      text := split_part(mine, '-', 3);
+    announced  int;
+    needs_room boolean;
+    total      text;
 BEGIN
-    -- The server prepares each expression once in a transaction, so the first free name needs few of them.
     IF (CASE WHEN current_setting('holdfast.announced', true) <> '' THEN true ELSE NOT pg_try_advisory_xact_lock(name_key) END) THEN
         announced := nullif(current_setting('holdfast.announced', true), '')::int;
-        doubles := announced >= 16 AND announced & (announced - 1) = 0;
-        IF announced = 0 AND substr(mine, 38, 19)::numeric > 0 THEN -- a key came first, and has turned the keepalive on
+        needs_room := announced < 0 OR announced >= 16 AND announced & (announced - 1) = 0;
+        total := announced + 1;
+        IF announced = 0 AND fence::numeric > 0 THEN -- a key came first, and has turned the keepalive on
             PERFORM set_config(name, NULL, true) FROM unnest('{tcp_keepalives_idle,tcp_keepalives_interval,tcp_keepalives_count}'::text[]) name;
         END IF;
-        BEGIN
-            IF (CASE WHEN doubles THEN NOT holdfast_has_room() ELSE announced < 0 END) THEN
-                PERFORM set_config('holdfast.announced', '-1', true), holdfast_pass_unannounced(name_key, mine);
+        IF (CASE WHEN needs_room THEN true ELSE NOT pg_try_advisory_xact_lock(name_key) END) THEN
+            BEGIN
+                IF (CASE WHEN announced < 0 THEN true WHEN needs_room THEN NOT holdfast_has_room() END) THEN
+                    PERFORM set_config('holdfast.announced', '-1', true), holdfast_pass_unannounced(name_key, mine);
+                    RETURN false;
+                ELSIF NOT pg_try_advisory_xact_lock(name_key) THEN
+                    PERFORM holdfast_await_name(name_key, mine);
+                END IF;
+            EXCEPTION WHEN insufficient_privilege THEN -- as for pg_locks; the caller then waits for the row
                 RETURN false;
-            ELSIF NOT pg_try_advisory_xact_lock(name_key) THEN
-                PERFORM holdfast_await_name(name_key, mine);
-            END IF;
-        EXCEPTION WHEN insufficient_privilege THEN -- as for pg_locks; the caller then waits for the row
-            RETURN false;
-        END;
+            END;
+        END IF;
     END IF;
-    RETURN set_config('holdfast.announced', (coalesce(announced, 0) + 1)::text, true) <> ''
-        AND pg_try_advisory_xact_lock_shared(holdfast_fence_base(name_key, 0) + substr(mine, 38, 9)::bigint)
-        AND pg_try_advisory_xact_lock_shared(holdfast_fence_base(name_key, 1) + substr(mine, 47, 10)::bigint);
+    RETURN set_config('holdfast.announced', coalesce(total, '1'), true) IS NOT NULL
+        AND pg_try_advisory_xact_lock_shared(holdfast_fence_base(name_key, 0) + left(fence, 9)::bigint)
+        AND pg_try_advisory_xact_lock_shared(holdfast_fence_base(name_key, 1) + right(fence, 10)::bigint);
 END $$;
 
 -- Like holdfast_await_name, but it keeps no lock. Only a rollback can give that lock back.
@@ -188,20 +192,26 @@ EXCEPTION WHEN raise_exception THEN
     RETURN;
 END $$;
 
+-- The idle time, interval and count of TCP's probes that notice a dead machine within these seconds. The probes take the last
+-- two thirds of the time. The planner turns a call with a constant into a constant.
+CREATE OR REPLACE FUNCTION holdfast_probes(seconds int) RETURNS text[] LANGUAGE sql IMMUTABLE AS $$
+    SELECT ARRAY[(seconds + 2) / 3, (seconds + 14) / 15, ceil(seconds / 1.5 / ((seconds + 14) / 15))]::text[]
+$$;
+
 -- Nothing proves that the holder of a transaction lock, or of a key without a lock, is gone. So for this transaction, TCP
--- must notice a machine that no longer answers, unless the session does that sooner. The probes take the last two thirds of
--- the time. tcp_user_timeout would also end a client that reads a result slowly.
+-- must notice a machine that no longer answers, unless the session does that sooner. tcp_user_timeout would also end a
+-- client that reads a result slowly.
 CREATE OR REPLACE FUNCTION holdfast_keep_alive() RETURNS text LANGUAGE plpgsql AS $$
 DECLARE
-    seconds int := coalesce(nullif(holdfast_silence(), 0), 30);
+    probes text[] := holdfast_probes(coalesce(nullif(holdfast_silence(), 0), 30));
 BEGIN
     RETURN CASE WHEN current_setting('tcp_keepalives_idle')::bigint
-                     + current_setting('tcp_keepalives_interval')::bigint * current_setting('tcp_keepalives_count')::int > seconds THEN
-        set_config('tcp_keepalives_idle', ((seconds + 2) / 3)::text, true)
-        || set_config('tcp_keepalives_interval', ((seconds + 14) / 15)::text, true)
-        || set_config('tcp_keepalives_count', ceil(seconds / 1.5 / ((seconds + 14) / 15))::text, true) END;
+                     + current_setting('tcp_keepalives_interval')::bigint * current_setting('tcp_keepalives_count')::int
+                     > coalesce(nullif(holdfast_silence(), 0), 30) THEN
+        concat(set_config('tcp_keepalives_idle', probes[1], true), set_config('tcp_keepalives_interval', probes[2], true),
+               set_config('tcp_keepalives_count', probes[3], true)) END;
 END $$;
 
 -- An account that was granted the older routines one by one must not need these. They run with their caller's rights.
 GRANT EXECUTE ON FUNCTION holdfast_silence, holdfast_fence_base, holdfast_earlier_holder, holdfast_end_if_silent, holdfast_lock_until,
-    holdfast_await_name, holdfast_has_room, holdfast_announce, holdfast_pass_unannounced, holdfast_keep_alive TO PUBLIC;
+    holdfast_await_name, holdfast_has_room, holdfast_announce, holdfast_pass_unannounced, holdfast_probes, holdfast_keep_alive TO PUBLIC;

@@ -1,9 +1,10 @@
 -- Transaction locks. Whether this transaction has written a row that it can see, perhaps under a savepoint. `writer` is
 -- the row's xmin, which has only the low 32 bits of an id.
-CREATE OR REPLACE FUNCTION holdfast_is_own(writer xid, used_at timestamptz) RETURNS boolean LANGUAGE sql AS $$
-    SELECT CASE WHEN used_at < now() THEN false
-                ELSE txid_status(txid_current() + (writer::text::bigint - txid_current())::bit(32)::int) = 'in progress' END IS TRUE
-$$;
+CREATE OR REPLACE FUNCTION holdfast_is_own(writer xid, used_at timestamptz) RETURNS boolean LANGUAGE plpgsql AS $$
+BEGIN
+    RETURN CASE WHEN used_at < now() THEN false
+                ELSE txid_status(txid_current() + (writer::text::bigint - txid_current())::bit(32)::int) = 'in progress' END IS TRUE;
+END $$;
 
 CREATE OR REPLACE FUNCTION holdfast_has_row(digest text) RETURNS boolean LANGUAGE plpgsql SET enable_seqscan = off AS $$
 BEGIN
@@ -22,7 +23,10 @@ DECLARE
     is_announced boolean;
 BEGIN
     SET CONSTRAINTS holdfast_at_commit DEFERRED;
-    FOR digest IN SELECT DISTINCT d COLLATE "C" FROM unnest(digests) d ORDER BY 1 LOOP
+    IF cardinality(digests) > 1 THEN
+        digests := ARRAY(SELECT DISTINCT d COLLATE "C" FROM unnest(digests) d ORDER BY 1);
+    END IF;
+    FOREACH digest IN ARRAY digests LOOP
         wait := holdfast_limit_wait(wait_ms - holdfast_ms_since(began));
         is_announced := holdfast_announce('hs1-' || digest || '-0000000000000000000');
         -- Even a free name may wait for the table to grow, or while its row is being pruned.
@@ -32,26 +36,29 @@ BEGIN
         ON CONFLICT (name) DO UPDATE
             SET stamp = CASE g.stamp WHEN '' THEN '' ELSE left(g.stamp, 71) || 'ffffffffffffffff' END,
                 used_at = clock_timestamp(), alone_at = alone
-            WHERE NOT holdfast_is_own(g.xmin, g.used_at);
+            WHERE g.used_at < now() OR NOT holdfast_is_own(g.xmin, g.used_at);
     END LOOP;
 END $$;
 
 -- Locks one name until the transaction ends. Clients pass '#holdfast-digests:' and a list, which no encoding can change.
 CREATE OR REPLACE FUNCTION holdfast_lock(name text, wait_ms bigint) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
-    digests text[] := string_to_array(substr(name, 19), ',');
+    list    text := substr(name, 19);
+    digests text[] := string_to_array(list, ',');
+    done    text;
 BEGIN
-    IF name COLLATE "C" ~ '^[[{].*[]}]$' THEN -- some drivers send an array as a text
-        PERFORM holdfast_refuse('LK003', 'this name looks like a list; write ARRAY[...], or cast the parameter to text[]');
-    ELSIF starts_with(name, '#holdfast-digests:') IS NOT TRUE THEN
-        PERFORM holdfast_lock(ARRAY[name], wait_ms);
-    ELSIF (wait_ms >= 0 AND length(name) = 17 + 33 * cardinality(digests) AND substr(name, 19) COLLATE "C" !~ '[^0-9a-f,]') IS NOT TRUE THEN
+    IF starts_with(name, '#holdfast-digests:') IS NOT TRUE THEN
+        IF name COLLATE "C" ~ '^[[{].*[]}]$' THEN -- some drivers send an array as a text
+            PERFORM holdfast_refuse('LK003', 'this name looks like a list; write ARRAY[...], or cast the parameter to text[]');
+        END IF;
+        done := holdfast_lock(ARRAY[name], wait_ms);
+    ELSIF (wait_ms >= 0 AND octet_length(list) = 33 * cardinality(digests) - 1 AND list COLLATE "C" !~ '[^0-9a-f,]') IS NOT TRUE THEN
         PERFORM holdfast_refuse('LK003', 'pass names or their digests, and a wait_ms of 0 or more');
     ELSIF current_setting('transaction_isolation') = 'read committed' THEN -- a handler would cost a subtransaction
-        PERFORM holdfast_lock_rows(digests, wait_ms);
+        done := holdfast_lock_rows(digests, wait_ms);
     ELSE
         BEGIN
-            PERFORM holdfast_lock_rows(digests, wait_ms);
+            done := holdfast_lock_rows(digests, wait_ms);
         EXCEPTION WHEN serialization_failure THEN
             PERFORM holdfast_refuse('LK008', 'the snapshot of this transaction has missed a holder of the lock; retry the whole transaction');
         END;
@@ -73,17 +80,37 @@ END $$;
 -- The lock around a client's work. The setting holdfast.works lists the tags. It is local, so it ends with the transaction,
 -- and with a rollback to an earlier savepoint.
 CREATE OR REPLACE FUNCTION holdfast_begin_work(tag text, digests text, wait_ms bigint) RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+    done text;
 BEGIN
-    PERFORM holdfast_lock('#holdfast-digests:' || digests, wait_ms),
-            set_config('holdfast.works', concat(current_setting('holdfast.works', true), '[', tag, ']'), true);
+    done := holdfast_lock('#holdfast-digests:' || digests, wait_ms);
+    done := set_config('holdfast.works', concat(current_setting('holdfast.works', true), '[', tag, ']'), true);
 END $$;
+
+-- The same in one request for a client that cannot send a savepoint with it. After an error, the transaction can go on. It
+-- answers 'hf1:TAG:' and then 'locked', or the error's SQLSTATE and message. With the tag '-', it only locks.
+CREATE OR REPLACE FUNCTION holdfast_try_work(tag text, digests text, wait_ms bigint) RETURNS text LANGUAGE plpgsql AS $$
+DECLARE
+    done text;
+BEGIN
+    IF tag = '-' THEN
+        done := holdfast_lock('#holdfast-digests:' || digests, wait_ms);
+    ELSE
+        done := holdfast_begin_work(tag, digests, wait_ms);
+    END IF;
+    RETURN 'hf1:' || tag || ':locked';
+EXCEPTION WHEN OTHERS OR query_canceled THEN
+    RETURN 'hf1:' || tag || ':' || SQLSTATE || SQLERRM;
+END $$;
+GRANT EXECUTE ON FUNCTION holdfast_try_work TO PUBLIC;
 
 CREATE OR REPLACE FUNCTION holdfast_end_work(tag text) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
     works text := current_setting('holdfast.works', true);
+    entry text := concat('[', tag, ']');
 BEGIN
-    IF (strpos(works, '[' || tag || ']') > 0) IS NOT TRUE THEN
+    IF (strpos(works, entry) > 0) IS NOT TRUE THEN
         PERFORM holdfast_refuse('LK010', 'the work has lost the lock by a commit or a rollback; its writes may have committed');
     END IF;
-    works := set_config('holdfast.works', replace(works, '[' || tag || ']', ''), true);
+    works := set_config('holdfast.works', replace(works, entry, ''), true);
 END $$;
