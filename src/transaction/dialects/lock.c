@@ -22,13 +22,17 @@ static int refuse_without_transaction(const hf__lock_call *call)
                     call->shown);
 }
 
+static int fail_to_lock(const hf__lock_call *call, const hf__sql_error *error)
+{
+    int status = hf__sql_error_of_lock(error, call->shown, &call->session->err);
+
+    hf__session_note_take_over(call->session, error, &call->session->err);
+    return status;
+}
+
 static int run_with(const hf__lock_call *call, const char *sql, const hf_param params[], size_t count)
 {
-    if (hf__session_try(call->session, sql, params, count))
-        return HF_OK;
-    int status = hf__sql_error_of_lock(&call->session->reply.error, call->shown, &call->session->err);
-    hf__session_note_take_over(call->session, &call->session->reply.error, &call->session->err);
-    return status;
+    return hf__session_try(call->session, sql, params, count) ? HF_OK : fail_to_lock(call, &call->session->reply.error);
 }
 
 /* For a statement that follows the wait or the work. */
@@ -42,43 +46,43 @@ static int fail_afterwards(hf__session *session, const hf__sql_error *error)
 
 /* ------------------------------------------------------------------ PostgreSQL -------------------------------- */
 
-static int call_routine(const hf__lock_call *call)
+static int call_routine(const hf__lock_call *call, const char *beginning)
 {
     hf__buffer sql = {0};
 
-    if (call->tag[0] != '\0')
-        hf__buffer_print(&sql, "SELECT holdfast_begin_work('%s', '", call->tag);
-    else
-        hf__buffer_print(&sql, "SELECT holdfast_lock('#holdfast-digests:");
-    hf__buffer_print(&sql, "%s', %" PRId64 ")", call->digests.bytes, hf__wait_left_in_database_ms(call->wait));
+    hf__buffer_print(&sql, "SELECT %s%s', %" PRId64 ")", beginning, call->digests.bytes,
+                     hf__wait_left_in_database_ms(call->wait));
     int status = sql.failed ? hf__session_out_of_memory(call->session) : run_with(call, sql.bytes, NULL, 0);
     hf__buffer_finish(&sql);
     return status;
 }
 
-/* libpqxx 6 ends its transaction after any error, and then refuses the commit by itself. */
-static bool undo_on_postgresql(hf__session *session)
+/* The routine answers with its error, because a timeout would otherwise fail the transaction, and the caller's COMMIT
+ * would roll back in silence. */
+static int try_work(const hf__lock_call *call)
 {
-    return (hf__session_clean_up(session, "ROLLBACK TO SAVEPOINT holdfast_lock") &&
-            hf__session_clean_up(session, "RELEASE SAVEPOINT holdfast_lock")) ||
-           strcmp(session->reply.error.sqlstate, "25000") == 0;
-}
+    char          beginning[80], sqlstate[6] = "";
+    hf__sql_error error;
+    int           skipped = 0;
 
-/* Without the savepoint, a timeout would fail the transaction, and the caller's COMMIT would roll back in silence. */
-int hf__lock_in_postgresql(const hf__lock_call *call)
-{
-    hf__session *session = call->session;
-
-    if (!session->adapter.in_transaction(session->connection))
-        return refuse_without_transaction(call);
-    if (call->scope != NULL)
-        return call_routine(call);
-    int status = hf__session_run(session, "SAVEPOINT holdfast_lock");
+    snprintf(beginning, sizeof beginning, "holdfast_try_work('%s', '", call->tag[0] != '\0' ? call->tag : "-");
+    int status = call_routine(call, beginning);
     if (status != HF_OK)
         return status;
-    if ((status = call_routine(call)) == HF_OK)
-        return hf__session_run(session, "RELEASE SAVEPOINT holdfast_lock");
-    return !undo_on_postgresql(session) && status == HF_BUSY ? fail_afterwards(session, &session->reply.error) : status;
+    const char *answer = hf__tx_reply_first(&call->session->reply);
+    sscanf(answer, "hf1:%*[^:]:%n", &skipped);
+    if (strcmp(answer + skipped, "locked") == 0)
+        return HF_OK;
+    sscanf(answer, "hf1:%*[^:]:%5s%n", sqlstate, &skipped);
+    hf__sql_error_set(&error, sqlstate, 0, answer + skipped);
+    return fail_to_lock(call, &error);
+}
+
+int hf__lock_in_postgresql(const hf__lock_call *call)
+{
+    if (!call->session->adapter.in_transaction(call->session->connection))
+        return refuse_without_transaction(call);
+    return call->scope != NULL ? call_routine(call, "holdfast_lock('#holdfast-digests:") : try_work(call);
 }
 
 int hf__lock_end_on_postgresql(const hf__lock_call *call, int status)

@@ -295,4 +295,4 @@ def cells_of(bench: Bench) -> Iterator[Cell]:
         yield f"lock-in-{name}", form, functools.partial(with_routines, function)
     if bench.database.dialect == "mysql":
         yield "lock-in-other-database", "unguarded", functools.partial(with_routines, work_chooses_another_database)
-        yield "lock-in-requests", "unguarded", count_requests
+    yield "lock-in-requests", "unguarded", count_requests

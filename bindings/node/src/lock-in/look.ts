@@ -85,8 +85,8 @@ export async function lookThrough(pool: object, transact: Transact, terms: Terms
   for (const [key, { finding, queued, age }] of queue) {
     if ((finding && !queued) || age > REQUEST_LIFE) queue.delete(key);
   }
-  const request = queue.get(terms.literal) ?? new Request(terms);
-  queue.set(terms.literal, request);
+  const request = queue.get(terms.digests.join()) ?? new Request(terms);
+  queue.set(terms.digests.join(), request);
   request.finding = undefined; // a transaction() may have served it in the queue
   await within(POOL_PATIENCE, (request.queued ??= request.borrow(transact)));
   return request.finding;

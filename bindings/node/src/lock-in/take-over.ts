@@ -38,7 +38,7 @@ function lookLater(session: Session, terms: Terms): boolean {
   const outer = enclosingOf(session);
   const { origin, transactAnew } = session;
   if (outer?.transactor.isOwn) {
-    beforeRelease(session, terms.literal, () => look(session, terms));
+    beforeRelease(session, terms.digests.join(), () => look(session, terms));
   } else if (terms.pool) {
     return true; // its request is still queued
   } else if (origin && transactAnew) {

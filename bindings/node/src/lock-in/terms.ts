@@ -35,8 +35,6 @@ export interface Terms extends RefreshOption {
   meter: Meter;
   /** The keys of the names' rows, in the order in which every client locks them. */
   digests: string[];
-  /** The names as the routines take them, in a form that no charset can change. */
-  literal: string;
   limit: Limit;
   pool?: object;
   hasWork: boolean;
@@ -54,14 +52,7 @@ export function termsOf(given: unknown, hasWork: boolean, options: unknown = {})
   const names = checkNames(given);
   if (names.length === 0) throw invalid('lockIn() needs at least one name');
   const digests = [...new Set(names.map((name) => digestOf(name).slice(0, 32)))].sort();
-  return {
-    names,
-    meter: meterAtHand(),
-    digests,
-    literal: `'#holdfast-digests:${digests.join()}'`,
-    hasWork,
-    ...checkOptions(options),
-  };
+  return { names, meter: meterAtHand(), digests, hasWork, ...checkOptions(options) };
 }
 
 function checkOptions(options: unknown): Pick<Terms, 'limit' | 'pool' | 'refresh'> {

@@ -486,7 +486,7 @@ for (const target of banks) {
     test('it says how to get a missing routine', async (t) => {
       const db = await connection(t, await emptyDatabase(target));
       await db.query('BEGIN');
-      await refused(lockIn(db, 'a', never), 'HF_ETRANSACTION', /holdfast_(lock|begin_work).*installGuards/);
+      await refused(lockIn(db, 'a', never), 'HF_ETRANSACTION', /holdfast_(try|begin)_work.*installGuards/);
     });
 
     test('it waits for plain SQL in any charset', async (t) => {
