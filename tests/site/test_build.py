@@ -18,9 +18,11 @@ BROKEN = {
     "![a picture](https://example.org/a.png)": "https://example.org/a.png would be loaded from outside the site",
 }
 AS_ON_GITHUB = """
+## Twice
+
 ## 1. `A_b` & c: *d*
 
-## Tests
+## Twice
 
 Text
 - outer
@@ -58,7 +60,7 @@ def test_with_an_address_and_with_markdown_that_only_github_reads_so(built, tree
     assert result.returncode == 0, result.stderr
 
     page = lxml.html.parse(tree.parent / "site/guide/go.html").getroot()
-    assert page.xpath("//article/h2/@id")[-2:] == ["1-a_b--c-d", "tests-1"]
+    assert page.xpath("//article/h2/@id")[-2:] == ["1-a_b--c-d", "twice-1"]
     assert page.xpath("//article/ul/li/ul/li/text()")[-1] == "inner"
     assert page.xpath("//article//td/code/text()")[-1] == "x | y"
     assert page.xpath("//link[@rel='canonical']/@href") == ["https://example.org/manual/guide/go.html"]
