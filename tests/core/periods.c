@@ -584,10 +584,64 @@ static void a_new_length_counts_once_it_is_expected(void **state)
     assert_true(due_in_ms() > 50 * MINUTE_MS);
 }
 
+static void any_of_the_requests_that_leave_together_may_be_lost(void **state)
+{
+    hooked_reopen_with(HF_CAP_NONBLOCKING);
+    any_request_or_reply_may_be_lost(state);
+    a_failed_acquire_uses_no_try(state);
+}
+
+static hf_request *in_flight[ACQUIRE_REQUESTS];
+static int         in_flight_count;
+
+static void hold_reply(hf_request *request)
+{
+    hooked_execute(request);
+    hooked.pending = in_flight[in_flight_count++] = request;
+}
+
+/* Answers all requests in flight at once, the last one first, until the call has ended. */
+static void must_take(int requests, int round_trips)
+{
+    for (outcome = PENDING, hooked_pass(0); outcome == PENDING && round_trips-- > 0; hooked_pass(0))
+        for (; in_flight_count > 0; requests--) {
+            hf_request *request = in_flight[--in_flight_count];
+            request->done(request);
+        }
+    assert_status(HF_OK, outcome);
+    assert_int_equal(requests, 0);
+    assert_int_equal(round_trips, 0);
+}
+
+static void must_run_in(int acquire_trips, int complete_trips)
+{
+    hf_lock *lock = must_job(hooked.client, NULL);
+
+    next_minute();
+    hooked.hook = hold_reply;
+    assert_status(HF_OK, hf_acquire_start(lock, HF_NOWAIT, note_outcome, NULL));
+    must_take(ACQUIRE_REQUESTS, acquire_trips);
+    assert_status(HF_OK, hf_complete_start(lock, "r", 1, note_outcome, NULL));
+    must_take(COMPLETE_REQUESTS, complete_trips);
+    must_hold(hooked.other, NULL, 0, 0);
+    hf_free(lock);
+}
+
+static void independent_requests_share_a_round_trip(void **state)
+{
+    (void)state;
+    must_run_in(ACQUIRE_REQUESTS, COMPLETE_REQUESTS);
+    hooked_reopen_with(HF_CAP_NONBLOCKING);
+    must_run_in(4, 4);
+    assert_int_equal(recorded_successes(), 2);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         HOOKED_TEST(any_request_or_reply_may_be_lost),
+        HOOKED_TEST(any_of_the_requests_that_leave_together_may_be_lost),
+        HOOKED_TEST(independent_requests_share_a_round_trip),
         HOOKED_TEST(a_reply_after_the_timeout_ends_the_acquire),
         HOOKED_TEST(a_distant_store_gets_the_records_later),
         HOOKED_TEST(a_failed_acquire_uses_no_try),

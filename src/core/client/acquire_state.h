@@ -9,6 +9,7 @@
 
 #include <holdfast/store.h>
 
+#include "core/client/extension.h"
 #include "core/client/grant_state.h"
 #include "core/client/once.h"
 #include "core/client/waiters.h"
@@ -56,7 +57,8 @@ struct hf__acquire {
     hf__waiter              waiter;
     hf__window_entry        entry;
     void (*wake)(hf__acquire *acquire); /* set by the driver; called under the mutex */
-    hf__bounds bounds;
+    hf__bounds  bounds;
+    hf__beside *beside; /* or NULL */
 
     int64_t  begun_us;
     int64_t  until_us;  /* the end of the wait */

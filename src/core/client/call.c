@@ -13,7 +13,7 @@
 typedef struct completion {
     pthread_mutex_t mutex;
     pthread_cond_t  cond;
-    bool            done;
+    size_t          pending;
 } completion;
 
 void hf__call_done_again(hf_request *request)
@@ -28,27 +28,23 @@ static void call_done(hf_request *request)
 
     hf__call_note_done(request);
     pthread_mutex_lock(&done->mutex);
-    done->done = true;
+    done->pending--;
     pthread_cond_signal(&done->cond);
     pthread_mutex_unlock(&done->mutex);
 }
 
-void hf__call(hf_client *client, hf_request *request, hf_request *next)
+static void call_and_wait(hf_store *store, hf_request *request, hf_request *next, hf__beside *beside)
 {
-    hf_store  *store = client->store;
-    completion done;
+    size_t     further = beside != NULL ? beside->count : 0;
+    completion done = {.pending = 1 + further};
 
-    if ((store->ops->caps & HF_CAP_IN_CALL) != 0) {
-        request->done = hf__call_note_done;
-        hf__call_begin(store, request);
-        HF_ASSERT(request->done == hf__call_done_again, "a store with HF_CAP_IN_CALL calls done() inside begin()");
-        if (next != NULL)
-            hf__call_begin(store, next);
-        return;
-    }
     pthread_mutex_init(&done.mutex, NULL);
     hf__cond_init(&done.cond);
-    done.done = false;
+    for (size_t i = 0; i < further; i++) {
+        beside->requests[i].owner = &done;
+        beside->requests[i].done = call_done;
+        hf__call_begin(store, &beside->requests[i]);
+    }
     request->owner = &done;
     request->done = call_done;
     request->driven = store->ops->drive != NULL;
@@ -58,11 +54,31 @@ void hf__call(hf_client *client, hf_request *request, hf_request *next)
     if (store->ops->drive != NULL)
         store->ops->drive(store, request);
     pthread_mutex_lock(&done.mutex);
-    while (!done.done)
+    while (done.pending > 0)
         hf__cond_wait_until(&done.cond, &done.mutex, HF_NEVER_US);
     pthread_mutex_unlock(&done.mutex);
     pthread_cond_destroy(&done.cond);
     pthread_mutex_destroy(&done.mutex);
+}
+
+void hf__call(hf_client *client, hf_request *request, hf_request *next)
+{
+    hf_store *store = client->store;
+
+    if ((store->ops->caps & HF_CAP_IN_CALL) != 0) {
+        request->done = hf__call_note_done;
+        hf__call_begin(store, request);
+        HF_ASSERT(request->done == hf__call_done_again, "a store with HF_CAP_IN_CALL calls done() inside begin()");
+        if (next != NULL)
+            hf__call_begin(store, next);
+        return;
+    }
+    call_and_wait(store, request, next, NULL);
+}
+
+void hf__call_beside(hf_client *client, hf_request *request, hf__beside *beside)
+{
+    call_and_wait(client->store, request, NULL, beside);
 }
 
 int hf__call_admin(hf_client *client, hf_request *request, hf_error *err)

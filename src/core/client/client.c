@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "base/assert.h"
 #include "base/error.h"
 #include "base/id.h"
 #include "base/threads/fork.h"
@@ -107,6 +108,7 @@ int hf__client_enter(hf_client *client, hf_error *err)
 
 void hf__client_leave(hf_client *client)
 {
+    HF_ASSERT(*hf__client_locked() && client->active > 0, "a call leaves the client once, under the mutex");
     if (--client->active == 0)
         pthread_cond_broadcast(&client->idle);
 }

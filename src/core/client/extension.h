@@ -14,6 +14,13 @@
 struct hf__acquire;
 struct hf__release;
 
+/* Further requests that leave together with the next one of an acquire or a release, which waits for all replies. They
+ * need HF_CAP_NONBLOCKING. Other stores would open a connection for each, which takes longer than it saves. */
+typedef struct hf__beside {
+    size_t     count;
+    hf_request requests[2];
+} hf__beside;
+
 /* All functions but the last run under the mutex. */
 typedef struct hf__extension {
     /* These two return an enum hf__acquire_next. The first begins an acquire that has just occupied the handle. */

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <utlist.h>
 
+#include "base/assert.h"
 #include "base/time/clock.h"
 #include "core/client/acquire_state.h"
 #include "core/client/client.h"
@@ -84,6 +85,7 @@ static hf__local_queue *find_or_add(hf_client *client, const hf_claim *claim)
 
 static void drop_if_idle(hf_client *client, hf__local_queue *queue)
 {
+    HF_ASSERT(queue->holder == NULL || queue->live_grants > 0, "a queue's holder keeps it allocated");
     if (queue->members != NULL || queue->live_grants > 0)
         return;
     HASH_DEL(client->local_queues, queue);
@@ -100,6 +102,7 @@ bool hf__local_queue_applies(const hf__acquire *acquire)
 
 bool hf__local_queue_join(hf__acquire *acquire)
 {
+    HF_ASSERT(acquire->queue == NULL, "an acquire is in one local queue at most");
     acquire->queue = find_or_add(acquire->lock->client, &acquire->held->claim);
     if (acquire->queue == NULL)
         return false;

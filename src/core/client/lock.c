@@ -4,6 +4,7 @@
 
 #include <utlist.h>
 
+#include "base/assert.h"
 #include "core/client/acquire_state.h"
 #include "core/client/client.h"
 
@@ -24,6 +25,7 @@ void hf__lock_lost_add(hf_lock *lock)
 
 void hf__lock_lost_remove(hf_lock *lock)
 {
+    HF_ASSERT(lock->lost_count > 0, "a loss is counted before it is released");
     if (--lock->lost_count == 0 && !lock->lost_orphaned)
         hf__wakeup_clear(&lock->has_lost);
 }

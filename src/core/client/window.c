@@ -5,6 +5,7 @@
 #include <sys/param.h>
 #include <utlist.h>
 
+#include "base/assert.h"
 #include "base/error.h"
 #include "base/time/clock.h"
 #include "core/client/client.h"
@@ -82,6 +83,7 @@ static void admit_next(hf__window *window, int64_t now_us)
 {
     hf__window_entry *entry = window->waiting[next_rank(window)];
 
+    HF_ASSERT(entry != NULL && entry->wake != NULL, "the window counts its waiting entries, and each can be woken");
     unlist(window, entry);
     admit(window, entry, now_us);
     entry->wake(entry);

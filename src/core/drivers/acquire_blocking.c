@@ -107,7 +107,10 @@ int hf__acquire_blocking(hf_lock *lock, int64_t wait_ms, const hf__bounds *bound
     next = hf__acquire_begin(&run.acquire, lock, wait_ms, false, bounds);
     while (next != HF__NEXT_DONE) {
         if (next == HF__NEXT_SEND) {
-            hf__call(lock->client, &run.acquire.request, NULL);
+            if (run.acquire.beside != NULL)
+                hf__call_beside(lock->client, &run.acquire.request, run.acquire.beside);
+            else
+                hf__call(lock->client, &run.acquire.request, NULL);
             next = hf__acquire_on_reply(&run.acquire);
         } else {
             next = sleep_until_due(&run);

@@ -44,6 +44,7 @@ typedef struct hf__op {
     hf__timer      timer;
     unsigned char  kind, state; /* under the mutex */
     unsigned char  step;        /* enum hf__acquire_next */
+    unsigned char  further;     /* replies that are due before the last one; under the mutex */
     bool           replied, deferred;
     int            status;
     union {
@@ -221,6 +222,11 @@ static void op_on_reply(hf_request *request)
 
     hf__call_note_done(request);
     hf__client_lock(client);
+    if (op->further > 0) {
+        op->further--;
+        hf__client_unlock(client);
+        return;
+    }
     op->replied = true;
     if (is_plain_success(op) && hf__client_enter(client, NULL) == HF_OK)
         step_at_once(op, advance);
@@ -231,16 +237,24 @@ static void op_on_reply(hf_request *request)
     hf__client_unlock(client);
 }
 
+static void begin_request(hf__op *op, hf_request *request)
+{
+    request->owner = op;
+    request->done = op_on_reply;
+    hf__call_begin(op->client->store, request);
+}
+
 /* Once its request is begun, the op may be completed, dispatched and freed. */
 static void send(hf__op *op)
 {
-    hf_request  *request = op_request(op);
     hf_store    *store = op->client->store;
     hf__acquire *next = op->kind == OP_RELEASE ? op->release.next : NULL;
+    hf__beside  *beside = op->kind == OP_ACQUIRE ? op->acquire.beside : op->release.beside;
 
-    request->owner = op;
-    request->done = op_on_reply;
-    hf__call_begin(store, request);
+    op->further = beside != NULL ? (unsigned char)beside->count : 0;
+    for (size_t i = 0; beside != NULL && i < beside->count; i++)
+        begin_request(op, &beside->requests[i]);
+    begin_request(op, op_request(op));
     if (next != NULL)
         hf__call_begin(store, &next->request);
 }

@@ -104,6 +104,7 @@ hf__held_grant *hf__held_grant_ref(hf__held_grant *held)
 
 void hf__held_grant_unref(hf__held_grant *held)
 {
+    HF_ASSERT(held->refs > 0, "each reference to a grant is dropped once");
     if (--held->refs > 0)
         return;
     HF_ASSERT(held->state != HF__GRANT_HELD && held->deadline_timer.position == 0 && held->retry_timer.position == 0,
@@ -275,6 +276,7 @@ bool hf__held_grant_activate(hf__held_grant *held, const hf_verdict *verdict, in
     hf_client *client = held->client;
     int64_t    lease_ms = held->claim.lease_ms;
 
+    HF_ASSERT(held->state == HF__GRANT_CLAIM, "a claim is granted once");
     if (!hf__schedule_reserve_renewal(client) || !table_add(held))
         return false;
     if (verdict->lease_ms < lease_ms || held->attached) /* an attach reports the rest of the lease */
@@ -295,6 +297,8 @@ bool hf__held_grant_activate(hf__held_grant *held, const hf_verdict *verdict, in
 
 void hf__held_grant_pair(hf__held_grant *held, hf__held_grant *partner)
 {
+    HF_ASSERT(partner->derived && held->partner == NULL && partner->partner == NULL,
+              "a grant has one partner, on a derived name");
     held->partner = partner;
     partner->partner = held;
     partner->fixed = held->fixed;
@@ -388,6 +392,8 @@ unsigned hf__held_grant_all_levels(const hf__held_grant *held)
 /* Detaches a record of levels from its handle. */
 static void unlink_levels(hf__levels *levels)
 {
+    HF_ASSERT(levels->lock->grant_links > 0 && levels->lock->level_count >= levels->exclusive + levels->shared,
+              "a handle counts each of its levels");
     levels->lock->level_count -= levels->exclusive + levels->shared;
     levels->lock->grant_links--;
     if (levels->loss_reported)
@@ -501,6 +507,7 @@ void hf__held_grant_notify(hf_client *client, const hf_id *claim, int64_t now_us
 
 void hf__held_grant_end(hf__held_grant *held, int64_t now_us)
 {
+    HF_ASSERT(held->state == HF__GRANT_HELD || held->state == HF__GRANT_LOST, "only a grant in the table can end");
     for (hf__levels *levels = &held->levels; levels != NULL; levels = levels->next)
         if (levels->lock != NULL)
             unlink_levels(levels);

@@ -41,6 +41,8 @@ static void count_pending(const hf__held_grant *held)
 /* A grant has at most one pending release: a release replaces a pending downgrade. */
 void hf__pending_release_add(hf__held_grant *held, const hf_request *release, int64_t now_us)
 {
+    HF_ASSERT(release->to_shared || held->state != HF__GRANT_HELD,
+              "the core never releases a grant on which its owner still relies");
     held->pending_downgrade = release->to_shared;
     held->keep_until_us = release->keep_ms > 0 ? hf__after_ms(now_us, release->keep_ms) : 0;
     held->retries = 0;
@@ -76,6 +78,7 @@ void hf__pending_release_add_attempt(hf__held_grant *held, int64_t now_us)
 /* Ends a pending release and drops its reference. */
 static void remove_pending(hf_client *client, hf__held_grant *held)
 {
+    HF_ASSERT(client->renewer.pending_count > 0, "each pending release ends once");
     client->renewer.pending_count--;
     client->renewer.optional_count -= held->optional;
     client->stats.unrecorded += held->pending_attempt && !held->optional;

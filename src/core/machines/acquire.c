@@ -4,6 +4,7 @@
 
 #include <utlist.h>
 
+#include "base/assert.h"
 #include "base/time/clock.h"
 #include "core/client/call.h"
 #include "core/client/client.h"
@@ -123,6 +124,8 @@ int hf__acquire_on_reply(hf__acquire *a)
     int64_t now_us;
     int     next;
 
+    HF_ASSERT(a->phase == HF__PHASE_ATTEMPT || a->phase == HF__PHASE_EXTENSION || a->phase == HF__PHASE_UNDO,
+              "only an acquire that has sent a request gets a reply");
     if (!refusal)
         end_watch(a);
     now_us = hf__now_us();

@@ -107,6 +107,10 @@ static int finish(hf__acquire *a, int status)
 {
     hf_client *client = a->lock->client;
 
+    HF_ASSERT(a->phase != HF__PHASE_DONE, "an acquire ends once");
+    HF_ASSERT(status == HF_OK || a->partner == NULL, "a partner is released before an acquire fails");
+    HF_ASSERT(a->entry.state == HF__WINDOW_OUTSIDE, "an acquire has left the window when it ends");
+    HF_ASSERT(a->hand_over == HF__HAND_OVER_NONE, "an acquire outlasts the attempt of its hand-over");
     HF_ASSERT(status == HF_OK || !a->needs_undo,
               "a claim that may be in the store is released before an acquire fails");
     hf__claim_count_failures(a, 0);
@@ -175,6 +179,7 @@ static bool choose_to_stay(hf__acquire *a, int64_t now_us)
 
 int hf__claim_send_attempt(hf__acquire *a, int64_t now_us)
 {
+    HF_ASSERT(a->held != NULL && a->held->state == HF__GRANT_CLAIM, "an attempt is for a claim that is not held yet");
     a->phase = HF__PHASE_ATTEMPT;
     a->far_back = a->far_back && a->seen == a->waiter.count;
     a->seen = a->waiter.count;
@@ -201,6 +206,8 @@ void hf__claim_drop(hf__acquire *a)
 
 int hf__claim_send_undo(hf__acquire *a, int64_t now_us)
 {
+    HF_ASSERT(a->held != NULL && a->held->state != HF__GRANT_HELD,
+              "a grant ends in the client before its undo is sent");
     a->phase = HF__PHASE_UNDO;
     a->sent_us = now_us;
     hf__held_grant_fill_release(a->held, &a->request, hf__claim_request_deadline(a, now_us));
@@ -209,6 +216,7 @@ int hf__claim_send_undo(hf__acquire *a, int64_t now_us)
 
 int hf__claim_give_up(hf__acquire *a, int64_t now_us)
 {
+    HF_ASSERT(a->status != HF_OK, "an acquire that gives up has a reason");
     hf__window_leave(a->lock->client, &a->entry, false, now_us);
     hf__local_queue_leave(a, NULL); /* the other members need not wait for the undo */
     if (!a->needs_undo) {
@@ -340,6 +348,8 @@ int hf__claim_begin(hf__acquire *a, hf__held_grant *claim, int64_t now_us)
 {
     hf_lock *lock = a->lock;
 
+    HF_ASSERT(a->held == NULL && !a->needs_undo, "an acquire undoes one claim before it makes another");
+    HF_ASSERT(!a->by_handle || a->occupies_handle, "only the handle's occupant has a claim");
     a->held = claim;
     if (now_us < lock->client->renewer.behind_until_us && a->partner == NULL && lock->forced == NULL)
         return refuse_further_claims(a, now_us);
@@ -383,6 +393,7 @@ int hf__claim_succeed(hf__acquire *a, int64_t now_us)
 {
     hf__held_grant *held = a->held;
 
+    HF_ASSERT(held->state == HF__GRANT_HELD && !held->derived, "an acquire succeeds with a grant on its own name");
     if (a->partner != NULL)
         hf__held_grant_pair(held, a->partner);
     hf__local_queue_leave(a, held);

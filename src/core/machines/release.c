@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/error.h"
 #include "base/threads/thread.h"
 #include "base/time/clock.h"
@@ -35,6 +36,8 @@ static void fill_request(hf__release *release, bool completes, int64_t now_us)
     hf_request     *request = &release->request;
     int64_t         held_ms = (now_us - held->granted_us) / HF_US_PER_MS;
 
+    HF_ASSERT(release->downgrade || held->state == HF__GRANT_RELEASED,
+              "a grant ends in the client before its release is sent");
     hf__held_grant_fill_release(held, request, hf__after_ms(now_us, client->server_timeout_ms));
     release->claim = held->claim;
     if (release->downgrade)
@@ -49,6 +52,7 @@ static void vacate_handle(hf__release *release)
 {
     if (!release->vacates_handle)
         return;
+    HF_ASSERT(release->lock->occupied, "a grant that a handle owns occupies that handle");
     release->vacates_handle = false;
     release->lock->occupied = false;
     hf__lock_wake_acquires(release->lock);
@@ -98,6 +102,8 @@ static int lost_status(hf_error *err)
 /* Under the mutex. The grant is shared before the store knows, because another thread may release it meanwhile. */
 static void share_grant(hf__release *release, hf__held_grant *held, int64_t now_us)
 {
+    HF_ASSERT(held->state == HF__GRANT_HELD && held->claim.mode == HF_MODE_EXCLUSIVE,
+              "only a held write lock is downgraded");
     release->downgrade = true;
     hf__local_queue_grant_ended(held);
     release->held = hf__held_grant_ref(held);
@@ -184,6 +190,7 @@ static int begin(hf__release *release, local_part_fn *local_part, hf_lock *lock,
 
     release->held = release->partner = release->record = NULL;
     release->extension = NULL;
+    release->beside = NULL;
     release->status = HF_OK;
     release->next = NULL;
     release->lock = lock;
@@ -362,6 +369,10 @@ static void send_release(hf_client *client, hf__release *release, int64_t bound_
     hf_request *request = &release->request;
     hf_request *next = release->next != NULL ? &release->next->request : NULL;
 
+    if (release->beside != NULL) { /* these follow an earlier request, so they have its bound */
+        hf__call_beside(client, request, release->beside);
+        return;
+    }
     if (bound_us < request->deadline_us)
         request->deadline_us = bound_us;
     if (request->deadline_us > hf__now_us()) {

@@ -25,7 +25,8 @@ typedef struct hf__release {
     struct hf__acquire    *next;        /* the local waiter to hand over to, or NULL */
     hf_claim               claim;       /* a copy for a downgrade, because the grant lives on */
     struct hf__held_grant *partner;     /* until it replaces `held` */
-    const hf__extension   *extension;   /* or NULL; the next three are its own */
+    const hf__extension   *extension;   /* or NULL; it sets the next four */
+    hf__beside            *beside;      /* or NULL */
     struct hf__held_grant *record;      /* the claim whose request follows the release */
     struct hf__held_grant *last_record; /* until it becomes `record` */
     int64_t                took_ms;

@@ -5,6 +5,7 @@
 
 #include <sys/param.h>
 
+#include "base/assert.h"
 #include "base/error.h"
 #include "base/time/clock.h"
 #include "core/client/client.h"
@@ -62,6 +63,27 @@ static int send_zone_probe(hf__acquire *a, int64_t now_us)
     return HF__NEXT_SEND;
 }
 
+static int send_confirmation(hf__acquire *a, int64_t now_us)
+{
+    HF_ASSERT(a->partner != NULL && a->needs_undo, "a job confirms its period while it has its name");
+    hf__job_acquire_confirm(job_of(a), a->partner, &a->request, hf__claim_request_deadline(a, now_us), now_us);
+    a->request.marked = hf__claim_copy_mark;
+    return HF__NEXT_SEND;
+}
+
+/* The record is written. Its release, the entry in the history and the confirmation do not depend on each other. */
+static int send_rest_together(hf__acquire *a, int64_t now_us)
+{
+    hf__job_acquire *job = job_of(a);
+
+    a->request.deadline_us = hf__job_acquire_optional_deadline(job, a->request.deadline_us, now_us);
+    a->beside = hf__job_record_put_beside(a->lock, job->record, &a->request);
+    if (hf__job_acquire_record(job, &a->request, hf__claim_request_deadline(a, now_us), false))
+        hf__job_record_put_beside(a->lock, job->record, &a->request);
+    job->record = NULL;
+    return send_confirmation(a, now_us);
+}
+
 static int continue_with_name(hf__acquire *a, int64_t now_us)
 {
     hf__job_acquire *job = job_of(a);
@@ -76,9 +98,7 @@ static int continue_with_name(hf__acquire *a, int64_t now_us)
         return HF__NEXT_SEND;
     if (now_us >= a->budget_us)
         return hf__claim_out_of_time(a, now_us);
-    hf__job_acquire_confirm(job, a->partner, &a->request, deadline_us, now_us);
-    a->request.marked = hf__claim_copy_mark;
-    return HF__NEXT_SEND;
+    return send_confirmation(a, now_us);
 }
 
 /* An account may lack access to a job's records. A record that is busy has no mark (contract 15), so only the probe of
@@ -130,6 +150,8 @@ static int on_confirmation(hf__acquire *a, int64_t now_us)
 {
     hf__job_acquire *job = job_of(a);
 
+    hf__job_records_on_replies(a->lock);
+    a->beside = NULL;
     if (!hf__job_acquire_confirmed(job, a->partner, &a->request, now_us))
         return a->request.status < 0 ? hf__claim_on_failed(a, now_us) : on_period_lost(a, now_us);
     if (a->lock->client->closed)
@@ -147,7 +169,12 @@ static int on_reply_with_name(hf__acquire *a, int64_t now_us)
     if (job->record == NULL)
         return on_confirmation(a, now_us);
     job->record = hf__job_record_on_reply(job->record, &a->request);
-    return job->record != NULL ? HF__NEXT_SEND : continue_with_name(a, now_us);
+    if (job->record == NULL)
+        return continue_with_name(a, now_us);
+    if (!hf__client_can(a->lock->client, HF_CAP_NONBLOCKING) || time_is_short(a, now_us) ||
+        hf__held_grant_is_lost(a->partner, now_us))
+        return HF__NEXT_SEND;
+    return send_rest_together(a, now_us);
 }
 
 /* ------------------------------------------------------------------ before the name --------------------------- */

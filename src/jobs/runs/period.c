@@ -59,7 +59,11 @@ int hf__job_acquire_saw_undone(hf__job_acquire *job, int64_t sent_us, int64_t no
     return HF_OK;
 }
 
-/* The history gets only a part of the time and of the lease, so a lost reply leaves enough for the confirmation. */
+int64_t hf__job_acquire_optional_deadline(const hf__job_acquire *job, int64_t deadline_us, int64_t now_us)
+{
+    return MIN(now_us + (deadline_us - now_us) / 2, hf__after_ms(now_us, job->verdict.lease_ms / 4));
+}
+
 bool hf__job_acquire_record(hf__job_acquire *job, hf_request *request, int64_t deadline_us, bool later)
 {
     int64_t         now_us = hf__now_us();
@@ -68,7 +72,7 @@ bool hf__job_acquire_record(hf__job_acquire *job, hf_request *request, int64_t d
     next = job->recorded ? hf__job_entry_start(job->handle->entry) : hf__job_record_of_run(job->lock, &job->period);
     job->recorded = true; /* the renewer repeats a failed write */
     if (next != NULL && next->optional)
-        deadline_us = MIN(now_us + (deadline_us - now_us) / 2, hf__after_ms(now_us, job->verdict.lease_ms / 4));
+        deadline_us = hf__job_acquire_optional_deadline(job, deadline_us, now_us);
     job->record = hf__job_record_begin(next, request, deadline_us, later);
     return job->record != NULL;
 }

@@ -16,6 +16,10 @@ hf__held_grant *hf__job_acquire_claim(const hf__job_acquire *job, int64_t now_us
 /* Call when an attempt on the period has met no mark. Fails if one may have come and expired since the last look. */
 int hf__job_acquire_saw_undone(hf__job_acquire *job, int64_t sent_us, int64_t now_us, hf_error *err);
 
+/* A request that the acquire can do without gets only a part of the time and of the lease. So if its reply is lost,
+ * enough is left for the confirmation. */
+int64_t hf__job_acquire_optional_deadline(const hf__job_acquire *job, int64_t deadline_us, int64_t now_us);
+
 /* Begins the record of this run, and at the next call its entry in the history; or leaves that for `later`
  * (record.h). Returns true if *request is to be sent. */
 bool hf__job_acquire_record(hf__job_acquire *job, hf_request *request, int64_t deadline_us, bool later);

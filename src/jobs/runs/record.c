@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
+#include "base/assert.h"
 #include "base/time/clock.h"
 #include "core/client/client.h"
 #include "core/grants/pending_release.h"
@@ -140,6 +141,27 @@ hf__held_grant *hf__job_record_on_reply(hf__held_grant *record, hf_request *requ
     else
         hf__pending_release_add(record, request, now_us);
     return NULL;
+}
+
+hf__beside *hf__job_record_put_beside(hf_lock *lock, hf__held_grant *record, const hf_request *request)
+{
+    hf__job_handle *job = hf__job_handle_of(lock);
+
+    HF_ASSERT(lock->occupied && job->beside.count < 2,
+              "only the handle's occupant sends records beside, and two at most");
+    job->beside_records[job->beside.count] = record;
+    job->beside.requests[job->beside.count++] = *request;
+    return &job->beside;
+}
+
+void hf__job_records_on_replies(hf_lock *lock)
+{
+    hf__job_handle *job = hf__job_handle_of(lock);
+
+    for (size_t i = 0; i < job->beside.count; i++)
+        if (hf__job_record_on_reply(job->beside_records[i], &job->beside.requests[i]) != NULL)
+            hf__pending_release_add_unsent(job->beside_records[i], 0, hf__now_us());
+    job->beside.count = 0;
 }
 
 hf__held_grant *hf__job_record_end(hf__held_grant **entry, int state, hf_request *request)

@@ -31,6 +31,11 @@ void hf__mark_restore(hf__mark *mark, const hf_holder *writer);
 hf__held_grant *hf__job_record_begin(hf__held_grant *record, hf_request *request, int64_t deadline_us, bool later);
 hf__held_grant *hf__job_record_on_reply(hf__held_grant *record, hf_request *request);
 
+/* The first takes over a record whose *request is ready, so that it leaves beside the caller's next request. The second
+ * takes the replies of those records, and leaves any further step to the renewer. */
+hf__beside *hf__job_record_put_beside(hf_lock *lock, hf__held_grant *record, const hf_request *request);
+void        hf__job_records_on_replies(hf_lock *lock);
+
 /* Takes over *entry, which may be NULL, and writes the end of its run. The request keeps its deadline. Without one, the
  * renewer does the writing. */
 hf__held_grant *hf__job_record_end(hf__held_grant **entry, int state, hf_request *request);

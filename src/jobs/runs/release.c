@@ -55,10 +55,30 @@ static int run_state(const hf__release *release)
     return release->completes ? HF_RUN_SUCCEEDED : HF_RUN_FAILED;
 }
 
+/* The success is written. The release of its record and the end of the entry do not depend on each other. */
+static void send_end_beside(hf__release *release, const hf_request *request)
+{
+    hf_request      end = {.deadline_us = request->deadline_us};
+    hf__held_grant *entry = hf__job_record_end(&release->last_record, run_state(release), &end);
+
+    if (entry != NULL)
+        release->beside = hf__job_record_put_beside(release->lock, entry, &end);
+}
+
+static void on_record_reply(hf__release *release, hf_request *request)
+{
+    if (release->beside != NULL)
+        hf__job_records_on_replies(release->lock);
+    release->beside = NULL;
+    release->record = hf__job_record_on_reply(release->record, request);
+    if (release->record != NULL && hf__client_can(release->lock->client, HF_CAP_NONBLOCKING))
+        send_end_beside(release, request);
+}
+
 bool hf__job_on_released(hf__release *release, hf_request *request)
 {
     if (release->record != NULL)
-        release->record = hf__job_record_on_reply(release->record, request);
+        on_record_reply(release, request);
     else if (request != NULL && request->complete && release->status == HF_OK)
         release->record = hf__job_record_begin(hf__job_record_of_success(release->lock, release->took_ms), request,
                                                request->deadline_us, time_is_short(release));

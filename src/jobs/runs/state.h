@@ -63,6 +63,9 @@ typedef struct hf__job_handle {
     int64_t         forgotten_ms; /* the start of the last period whose mark this handle has removed */
     hf__held_grant *entry;        /* in the job's history, of the acquire or grant that occupies the handle */
     hf__job_acquire acquire;      /* that occupies the handle */
+
+    hf__beside      beside; /* of that acquire, or of the completion that keeps the handle occupied */
+    hf__held_grant *beside_records[2];
 } hf__job_handle;
 
 /* Returns NULL if the handle is not a job's. */
