@@ -1,5 +1,5 @@
-# The command. It is a user of the library like any other: of src/ it includes only the inline functions for hex and
-# UTF-8. ARCHITECTURE.md lists its folders.
+# The command. It is a user of the library like any other: of src/ it includes only the inline functions for arrays,
+# hex and UTF-8. ARCHITECTURE.md lists its folders.
 hf_need_module(SMARTCOLS smartcols libsmartcols-dev)
 
 include(CheckSymbolExists)

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: MIT */
 /* Helpers for the scenarios: clock, samples, statistics, threads and error reporting. */
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -85,7 +85,7 @@ static bool is_among(const hf_holder *holder, const hf_entry *entries, size_t co
     return false;
 }
 
-static bool find_grant(const hf_entry *entry, void *arg)
+bool companion_copy_grant(const hf_entry *entry, void *arg)
 {
     *(hf_entry *)arg = *entry;
     return !entry->held;
@@ -122,7 +122,8 @@ void companion_break_permits(hf_client *client, const char *lock_name, const hf_
         missing += may_have_numbers(&broken[i]) ? broken[i].weight : 0;
     for (int i = 0; status == HF_OK && missing > 0 && i < broken[0].limit && i < NUMBERS_SEARCHED; i++) {
         hf_entry companion = {0};
-        status = hf_list(client, companion_name(lock_name, COMPANION_PERMIT, i, name), find_grant, &companion, NULL);
+        status = hf_list(client, companion_name(lock_name, COMPANION_PERMIT, i, name), companion_copy_grant, &companion,
+                         NULL);
         if (companion.held && is_among(&companion.holder, broken, count) &&
             !may_hold_permit(client, lock_name, &companion.holder)) {
             status = hf_break(client, name, companion.claim, NULL, NULL);

@@ -44,4 +44,7 @@ bool companion_read_number(const char *name, enum companion_kind kind, int64_t *
 /* Frees the numbers of broken permits. Otherwise, or if this fails, the next holder waits until the old one notices. */
 void companion_break_permits(hf_client *client, const char *lock_name, const hf_entry *broken, size_t count);
 
+/* For hf_list(). Copies each entry to `arg`, and stops at the first that is held. */
+bool companion_copy_grant(const hf_entry *entry, void *arg);
+
 #endif

@@ -81,12 +81,6 @@ static bool add_grant(const hf_entry *entry, void *arg)
     return true;
 }
 
-static bool copy_grant(const hf_entry *entry, void *copy)
-{
-    *(hf_entry *)copy = *entry;
-    return !entry->held;
-}
-
 /* After a break or a crash, the companion may still be that of the previous holder. */
 static bool goes_with(const hf_entry *companion, const hf_entry *grant)
 {
@@ -104,7 +98,7 @@ int leftovers_list(hf_client *client, const char *name, leftovers_fn *each, void
         const hf_entry *grant = &grants.at[i];
         hf_entry        companion = {0};
         name_for(name, grant->mode == HF_MODE_EXCLUSIVE, &grant->holder, text);
-        status = hf_list(client, text, copy_grant, &companion, err);
+        status = hf_list(client, text, companion_copy_grant, &companion, err);
         if (goes_with(&companion, grant))
             each(&companion.holder, arg);
     }

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "common/exposition.h"
 #include "common/job.h"
 
@@ -68,13 +69,8 @@ static bool make_space(struct prefixes *prefixes)
         merge_equal(prefixes);
     if (prefixes->count < prefixes->capacity / 2)
         return true;
-    size_t         capacity = prefixes->capacity > 0 ? 2 * prefixes->capacity : 64;
-    struct prefix *all = reallocarray(prefixes->all, capacity, sizeof(*all));
-    if (all == NULL)
-        return false;
-    prefixes->all = all;
-    prefixes->capacity = capacity;
-    return true;
+    size_t wanted = prefixes->capacity + 1;
+    return HF_RESERVE(prefixes->all, prefixes->capacity, wanted);
 }
 
 bool prefixes_add(struct prefixes *prefixes, const char *name, const struct usage *usage,

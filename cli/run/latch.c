@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* `holdfast wait`, and the wait of `once --after`. It waits a second at a time, to show what is missing. */
 #include <poll.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
 #include <unistd.h>

@@ -11,7 +11,6 @@
 #include "common/clock.h"
 #include "common/exit.h"
 #include "common/log.h"
-#include "common/probe_file.h"
 #include "common/run_metrics.h"
 #include "common/subcommands.h"
 #include "common/text.h"

@@ -15,7 +15,6 @@
 #include "core/drivers/series.h"
 #include "core/grants/accessors.h"
 #include "core/grants/forced_claim.h"
-#include "core/grants/held_grant.h"
 #include "core/machines/release.h"
 #include "jobs/runs/state.h"
 

@@ -7,7 +7,6 @@
 
 #include "api/handle.h"
 #include "base/error.h"
-#include "base/name.h"
 #include "base/options.h"
 #include "base/threads/thread.h"
 #include "base/time/clock.h"

@@ -2,7 +2,6 @@
 /* hf_open() and hf_close(): the order in which the store and the client's threads start and stop. */
 #include "api/open.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <pthread.h>
 #include <stdio.h>

@@ -4,21 +4,11 @@
 
 #include <stdlib.h>
 
+#include "base/array.h"
+
 bool hf__heap_reserve(hf__heap *heap, size_t count)
 {
-    size_t      capacity = heap->capacity == 0 ? 16 : heap->capacity;
-    hf__timer **nodes;
-
-    if (count <= heap->capacity)
-        return true;
-    while (capacity < count)
-        capacity *= 2;
-    nodes = realloc(heap->nodes, capacity * sizeof *nodes);
-    if (nodes == NULL)
-        return false;
-    heap->nodes = nodes;
-    heap->capacity = capacity;
-    return true;
+    return HF_RESERVE(heap->nodes, heap->capacity, count);
 }
 
 static void put(hf__heap *heap, size_t i, hf__timer *timer)

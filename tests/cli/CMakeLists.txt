@@ -9,7 +9,7 @@ hf_test(NAME cli-guardian SOURCES guardian.c
   ${cli}/run/guardian/witness.c
   ${cli}/run/process/helper.c ${cli}/run/process/job.c ${cli}/run/process/members.c
   ${cli}/run/process/process.c ${cli}/run/process/signals.c)
-target_include_directories(test_cli-guardian PRIVATE ${cli})
+target_include_directories(test_cli-guardian PRIVATE ${cli} ${PROJECT_SOURCE_DIR}/src)
 target_link_options(test_cli-guardian PRIVATE -Wl,--wrap=setpgid,--wrap=waitpid)
 
 if(NOT HF_CLI)

@@ -8,6 +8,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/array.h"
+
 bool pids_have(const struct pids *pids, pid_t pid)
 {
     for (size_t i = 0; i < pids->count; i++)
@@ -18,16 +20,8 @@ bool pids_have(const struct pids *pids, pid_t pid)
 
 bool pids_add(struct pids *pids, pid_t pid)
 {
-    if (pids_have(pids, pid))
+    if (pids_have(pids, pid) || !HF_RESERVE(pids->at, pids->size, pids->count + 1))
         return false;
-    if (pids->count == pids->size) {
-        size_t size = 2 * pids->size + 16;
-        pid_t *at = realloc(pids->at, size * sizeof(*at));
-        if (at == NULL)
-            return false;
-        pids->at = at;
-        pids->size = size;
-    }
     pids->at[pids->count++] = pid;
     return true;
 }

@@ -2,7 +2,6 @@
 /* The socket has an abstract address, which any process may use. So each side asks the kernel who the other is. */
 #include "run/waiting/loan.h"
 
-#include <inttypes.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <sys/epoll.h>

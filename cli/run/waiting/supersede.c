@@ -4,7 +4,6 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 #include <sys/param.h>
 
 #include "common/clock.h"
@@ -148,12 +147,6 @@ static int read_record(const struct run *run, struct record *record, hf_error *e
     return status == HF_OK && record->is_newer ? give_way_to_record(run, record, err) : status;
 }
 
-static bool copy_holder(const hf_entry *entry, void *copy)
-{
-    *(hf_entry *)copy = *entry;
-    return !entry->held;
-}
-
 int supersede_remove_older(const struct run *run, hf_error *err)
 {
     char     name[HF_NAME_MAX + 1];
@@ -166,7 +159,7 @@ int supersede_remove_older(const struct run *run, hf_error *err)
         status = HF_OK; /* the account may use locks, but no marks */
     companion_name(run->options.name, COMPANION_QUEUE, 0, name);
     if (status == HF_OK)
-        status = hf_list(run->client, name, copy_holder, &entry, err);
+        status = hf_list(run->client, name, companion_copy_grant, &entry, err);
     if (status == HF_OK && entry.held && is_newer(parse_order(entry.holder.note), &run->options))
         return supersede_give_way(run, err);
     if (status == HF_OK && entry.held)

@@ -18,7 +18,6 @@
 #include "core/grants/accessors.h"
 #include "core/grants/held_grant.h"
 #include "core/grants/unconfirmed.h"
-#include "core/machines/acquire.h"
 #include "core/machines/rounds.h"
 #include "core/machines/wait_status.h"
 

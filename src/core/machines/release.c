@@ -7,7 +7,6 @@
 #include "core/machines/release.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/assert.h"
 #include "base/error.h"

@@ -9,7 +9,6 @@
 
 #include "base/error.h"
 #include "base/hex.h"
-#include "base/id.h"
 #include "base/url/url.h"
 
 int hf__epoch_take(int64_t *epoch, hf_url *url, hf_error *err)

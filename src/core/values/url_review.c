@@ -8,7 +8,6 @@
 
 #include "base/url/ignored_options.h"
 #include "base/url/tls_config.h"
-#include "base/url/url.h"
 
 __attribute__((format(printf, 4, 5))) static void add(hf__url_review *review, int severity, const char *topic,
                                                       const char *format, ...)

@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "base/error.h"
-#include "base/name.h"
 #include "core/client/client.h"
 #include "core/client/scan.h"
 

@@ -4,6 +4,8 @@
 
 #include <stdlib.h>
 
+#include "base/array.h"
+
 static bool differ_in_one_field_at_most(const hf__cron *a, const hf__cron *b)
 {
     int differences = (a->seconds != b->seconds) + (a->minutes != b->minutes) + (a->hours != b->hours) +
@@ -37,19 +39,6 @@ static bool absorb(hf__time_union *times, hf__union_part *part)
     return false;
 }
 
-static bool make_room(hf__time_union *times)
-{
-    if (times->count < times->capacity)
-        return true;
-    size_t          capacity = 2 * times->capacity + 2;
-    hf__union_part *parts = realloc(times->parts, capacity * sizeof *parts);
-    if (parts == NULL)
-        return false;
-    times->parts = parts;
-    times->capacity = capacity;
-    return true;
-}
-
 hf__time_union *hf__time_union_add(hf__time_union *times, const hf__cron *cron, const hf__zone *zone)
 {
     hf__union_part part = {*cron, zone};
@@ -57,7 +46,7 @@ hf__time_union *hf__time_union_add(hf__time_union *times, const hf__cron *cron, 
     if (times == NULL && (times = calloc(1, sizeof *times)) == NULL)
         return NULL;
     times->references++;
-    times->is_stale = times->is_stale || !make_room(times);
+    times->is_stale = times->is_stale || !HF_RESERVE(times->parts, times->capacity, times->count + 1);
     if (times->is_stale)
         return times;
     while (absorb(times, &part))

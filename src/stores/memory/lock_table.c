@@ -6,7 +6,7 @@
 #include <string.h>
 #include <utlist.h>
 
-#include "base/error.h"
+#include "base/array.h"
 #include "base/id.h"
 #include "base/threads/thread.h"
 #include "base/time/clock.h"
@@ -161,25 +161,10 @@ claim_row *hf__lock_table_find(lock_table *table, const hf_claim *claim)
     return queue != NULL ? hf__lock_table_row_find(queue, &claim->id) : NULL;
 }
 
-static bool reserve_notification(lock_table *table)
-{
-    size_t        capacity = table->outbox_capacity == 0 ? 8 : table->outbox_capacity * 2;
-    notification *outbox;
-
-    if (table->outbox_count < table->outbox_capacity)
-        return true;
-    outbox = realloc(table->outbox, capacity * sizeof *outbox);
-    if (outbox == NULL)
-        return false;
-    table->outbox = outbox;
-    table->outbox_capacity = capacity;
-    return true;
-}
-
 /* If out of memory, the notification is dropped. The waiter sees the change at its next attempt. */
 void hf__lock_table_notify_row(lock_table *table, const claim_row *row)
 {
-    if (row->store == NULL || !reserve_notification(table))
+    if (row->store == NULL || !HF_RESERVE(table->outbox, table->outbox_capacity, table->outbox_count + 1))
         return;
     table->outbox[table->outbox_count++] = (notification){row->store, row->id};
     row->store->posting++;

@@ -17,17 +17,6 @@
 #define SHORT_IDLE "SESSION wait_timeout=" HF__MY_IDLE_IN_TRANSACTION_S
 #define LONG_IDLE "SESSION wait_timeout=" HF__MY_IDLE_S
 
-static int64_t number_of(const char *text, size_t len)
-{
-    bool    negative = len > 0 && text[0] == '-';
-    int64_t number = 0;
-
-    for (size_t i = negative; i < len && text[i] >= '0' && text[i] <= '9'; i++)
-        if (__builtin_mul_overflow(number, 10, &number) || __builtin_add_overflow(number, text[i] - '0', &number))
-            return 0;
-    return negative ? -number : number;
-}
-
 static size_t emit_row(MYSQL_RES *result, MYSQL_ROW row, hf__reply *reply)
 {
     hf__sql_value        columns[HF__COLUMNS_MAX];
@@ -38,7 +27,7 @@ static size_t emit_row(MYSQL_RES *result, MYSQL_ROW row, hf__reply *reply)
     count = count < HF__COLUMNS_MAX ? count : HF__COLUMNS_MAX;
     for (unsigned i = 0; i < count; i++) {
         columns[i] = HF__BYTES(row[i] != NULL ? row[i] : "", row[i] != NULL ? lengths[i] : 0);
-        columns[i].number = number_of(columns[i].bytes, columns[i].len);
+        columns[i].number = hf__sql_number_of(columns[i].bytes, columns[i].len);
         bytes += columns[i].len;
     }
     if (reply->row != NULL)

@@ -7,7 +7,6 @@
 #include <string.h>
 #include <utlist.h>
 
-#include "base/error.h"
 #include "base/id.h"
 #include "base/threads/thread.h"
 #include "base/time/clock.h"

@@ -4,11 +4,11 @@
 
 #include <errno.h>
 #include <poll.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
+#include "base/array.h"
 #include "base/error.h"
 #include "base/hex.h"
 #include "base/os/poll.h"
@@ -45,17 +45,6 @@ int hf__pg_wait(const hf__pg_conn *conn, short events, int64_t deadline_us)
 
 /* ---- Rows -------------------------------------------------------------------------------------------------------- */
 
-static int64_t number_of(const char *text, size_t len)
-{
-    bool    negative = len > 0 && text[0] == '-';
-    int64_t number = 0;
-
-    for (size_t i = negative; i < len && text[i] >= '0' && text[i] <= '9'; i++)
-        if (__builtin_mul_overflow(number, 10, &number) || __builtin_add_overflow(number, text[i] - '0', &number))
-            return 0;
-    return negative ? -number : number;
-}
-
 /* Decodes bytea in the session's hex format: "\x6a6f62". */
 static size_t decode(unsigned char *to, const char *text, size_t len)
 {
@@ -66,19 +55,11 @@ static size_t decode(unsigned char *to, const char *text, size_t len)
 
 static bool grow_scratch(hf__pg_conn *conn, const PGresult *result, int row, int count)
 {
-    size_t         need = 1;
-    unsigned char *scratch;
+    size_t need = 1;
 
     for (int i = 0; i < count; i++)
         need += (size_t)PQgetlength(result, row, i);
-    if (need <= conn->scratch_size)
-        return true;
-    scratch = realloc(conn->scratch, need);
-    if (scratch == NULL)
-        return false;
-    conn->scratch = scratch;
-    conn->scratch_size = need;
-    return true;
+    return HF_RESERVE(conn->scratch, conn->scratch_size, need);
 }
 
 static bool emit_row(hf__pg_conn *conn, const PGresult *result, int row, hf__reply *reply)
@@ -99,7 +80,7 @@ static bool emit_row(hf__pg_conn *conn, const PGresult *result, int row, hf__rep
             columns[i] = HF__BYTES(conn->scratch + used, decode(conn->scratch + used, text, len));
             used += columns[i].len;
         }
-        columns[i].number = number_of(text, len);
+        columns[i].number = hf__sql_number_of(text, len);
     }
     reply->row(reply->arg, columns, count);
     return true;
@@ -181,7 +162,7 @@ static int handle_result(hf__pg_conn *conn, const PGresult *result, hf__reply *r
     case PGRES_COMMAND_OK:
         if (reply->count < reply->capacity)
             reply->changed[reply->count] =
-                number_of(PQcmdTuples((PGresult *)result), strlen(PQcmdTuples((PGresult *)result)));
+                hf__sql_number_of(PQcmdTuples((PGresult *)result), strlen(PQcmdTuples((PGresult *)result)));
         break;
     default:
         state = state_of(conn, result);

@@ -9,7 +9,6 @@
 
 #include "base/error.h"
 #include "base/time/clock.h"
-#include "stores/postgres/dialect.h"
 #include "stores/postgres/errors.h"
 #include "stores/postgres/gated.h"
 #include "stores/postgres/pooled.h"

@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: MIT */
 /* The entry points of the Redlock store: open, close, and the dispatch of requests. */
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/error.h"

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/name.h"
 
 #define OVERHEAD 40 /* bytes per name: its header, the allocator's, and its share of the array */
@@ -53,25 +54,13 @@ static bool covers(const hf__name_window *window, const char *name, size_t len)
            (window->last.len == 0 || hf__name_compare(name, len, window->last.bytes, window->last.len) <= 0);
 }
 
-static bool grow(hf__name_window *window)
-{
-    size_t            capacity = window->capacity > 0 ? 2 * window->capacity : 64;
-    hf__window_name **names = realloc(window->names, capacity * sizeof(hf__window_name *));
-
-    if (names == NULL)
-        return false;
-    window->names = names;
-    window->capacity = capacity;
-    return true;
-}
-
 bool hf__name_window_add(hf__name_window *window, const char *name, size_t len, uint32_t tag)
 {
     hf__window_name *copy;
 
     if (!covers(window, name, len))
         return true;
-    if ((window->count == window->capacity && !grow(window)) || (copy = malloc(sizeof *copy + len)) == NULL)
+    if (!HF_RESERVE(window->names, window->capacity, window->count + 1) || (copy = malloc(sizeof *copy + len)) == NULL)
         return false;
     copy->tag = tag;
     copy->len = (uint32_t)len;

@@ -6,7 +6,6 @@
  * That client opens sockets without close-on-exec, resolves names without a deadline, and does not check malloc(). Its
  * two variants export the same symbols, so one in the program would collide with the other.
  */
-#include <stdlib.h>
 #include <sys/param.h>
 
 #include <utlist.h>

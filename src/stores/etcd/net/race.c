@@ -2,7 +2,6 @@
 /* See race.h. */
 #include "stores/etcd/net/race.h"
 
-#include "base/error.h"
 #include "base/time/clock.h"
 #include "stores/shared/race.h"
 

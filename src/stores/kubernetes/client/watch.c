@@ -6,7 +6,6 @@
 
 #include "base/error.h"
 #include "base/time/clock.h"
-#include "stores/kubernetes/client/document.h"
 #include "stores/kubernetes/client/errors.h"
 #include "stores/kubernetes/client/state.h"
 

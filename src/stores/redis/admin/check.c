@@ -4,9 +4,7 @@
  * denied command becomes a finding, because others may still be allowed. The check fails only if the server does not
  * reply.
  */
-#include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/time/clock.h"

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Findings from INFO. Servers often allow INFO but deny CONFIG, so the check uses INFO wherever it can. */
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

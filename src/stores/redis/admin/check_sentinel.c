@@ -13,6 +13,7 @@
 
 #include "base/time/clock.h"
 #include "stores/redis/net/connection.h"
+#include "stores/redis/protocol/reply.h"
 #include "stores/redis/sentinel/sentinel.h"
 #include "stores/shared/transport/socket.h"
 
@@ -118,11 +119,9 @@ static bool is_reachable(const hf__check *check, const char *host, const char *p
 
 static const char *field(const redisReply *reply, const char *name)
 {
-    for (size_t i = 0; reply->type == REDIS_REPLY_ARRAY && i + 1 < reply->elements; i += 2)
-        if (reply->element[i]->type == REDIS_REPLY_STRING && reply->element[i + 1]->type == REDIS_REPLY_STRING &&
-            strcmp(reply->element[i]->str, name) == 0)
-            return reply->element[i + 1]->str;
-    return NULL;
+    const redisReply *value = hf__reply_field(reply, name);
+
+    return hf__reply_is_text(value) ? value->str : NULL;
 }
 
 /* Returns one Sentinel's reply to SENTINEL REPLICAS, or NULL. */

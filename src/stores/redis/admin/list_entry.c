@@ -3,7 +3,6 @@
  * Turns a reply of list.lua into entries, or one of list_marks.lua into marks. The shape of the reply is not trusted,
  * because a server or a proxy may send anything.
  */
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -6,7 +6,6 @@
  */
 #include "stores/redis/connection/multiplexer.h"
 
-#include <errno.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -9,7 +9,6 @@
 #include <poll.h>
 #include <sched.h>
 #include <stdio.h>
-#include <string.h>
 #include <sys/param.h>
 
 #include "base/error.h"

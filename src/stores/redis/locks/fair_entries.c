@@ -8,9 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <utlist.h>
-
-#include "base/id.h"
 #include "base/time/clock.h"
 #include "stores/redis/locks/locks.h"
 #include "stores/redis/protocol/reply.h"

@@ -5,7 +5,6 @@
  */
 #include "stores/redis/locks/operation.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -13,7 +13,6 @@
  * needs the other half to renew its locks on the other masters.
  */
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/error.h"
 #include "base/time/clock.h"

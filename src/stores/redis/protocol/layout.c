@@ -2,9 +2,7 @@
 /* Formats and parses the names of keys, channels and owners. See layout.h. */
 #include "stores/redis/protocol/layout.h"
 
-#include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/id.h"

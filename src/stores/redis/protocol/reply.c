@@ -124,3 +124,16 @@ int hf__reply_replicas(const redisReply *reply)
     long count = strtol(reply->str + strlen(prefix), NULL, 10);
     return count >= 0 && count <= INT16_MAX ? (int)count : -1;
 }
+
+bool hf__reply_is_text(const redisReply *reply)
+{
+    return reply != NULL && (reply->type == REDIS_REPLY_STRING || reply->type == REDIS_REPLY_STATUS);
+}
+
+const redisReply *hf__reply_field(const redisReply *reply, const char *name)
+{
+    for (size_t i = 0; reply->type == REDIS_REPLY_ARRAY && i + 1 < reply->elements; i += 2)
+        if (hf__reply_is_text(reply->element[i]) && strcmp(reply->element[i]->str, name) == 0)
+            return reply->element[i + 1];
+    return NULL;
+}

@@ -22,6 +22,12 @@ bool hf__reply_note_is_detached(const char *text, size_t len);
 bool hf__reply_mark(hf_mark *mark, const redisReply *reply);
 bool hf__reply_digest(unsigned char digest[HF_DIGEST_SIZE], const redisReply *reply);
 
+/* False for NULL. */
+bool hf__reply_is_text(const redisReply *reply);
+
+/* Looks up a field in a flat array of names and values. Returns NULL if it is missing. */
+const redisReply *hf__reply_field(const redisReply *reply, const char *name);
+
 /* Returns the value of an integer reply or a numeric string, and `none` for any other reply. */
 int64_t hf__reply_number(const redisReply *reply, int64_t none);
 

@@ -3,7 +3,6 @@
 #include "stores/redis/protocol/resp.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/hex.h"

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "stores/redis/protocol/reply.h"
 #include "stores/redis/protocol/resp.h"
 
 #define INITIAL_CAPACITY 16
@@ -73,14 +74,10 @@ void hf__pending_subscribe_write(const hf__pending_subscribe *pending, hf__buffe
     hf__resp_bytes(text, pending->sub->text, pending->sub->len);
 }
 
-static bool is_text(const redisReply *reply)
-{
-    return reply != NULL && (reply->type == REDIS_REPLY_STRING || reply->type == REDIS_REPLY_STATUS);
-}
-
 static bool equals(const redisReply *reply, const char *word)
 {
-    return is_text(reply) && (size_t)reply->len == strlen(word) && memcmp(reply->str, word, strlen(word)) == 0;
+    return hf__reply_is_text(reply) && (size_t)reply->len == strlen(word) &&
+           memcmp(reply->str, word, strlen(word)) == 0;
 }
 
 /* Parses ["subscribe", channel, count], ["message", channel, payload] or ["pong", ""]. Sharded forms start with "s". */
@@ -89,7 +86,7 @@ static hf__message read_array(const redisReply *reply)
     hf__message        message = {0};
     const redisReply **parts = (const redisReply **)reply->element;
 
-    if (reply->elements < 2 || !is_text(parts[1]))
+    if (reply->elements < 2 || !hf__reply_is_text(parts[1]))
         return message;
     message.channel = parts[1]->str;
     message.channel_len = (size_t)parts[1]->len;
@@ -98,7 +95,8 @@ static hf__message read_array(const redisReply *reply)
     message.pong = equals(parts[0], "pong");
     if (message.subscribe || message.pong || message.sharded || equals(parts[0], "unsubscribe"))
         message.type = HF__MESSAGE_ACK;
-    if (reply->elements == 3 && (equals(parts[0], "message") || equals(parts[0], "smessage")) && is_text(parts[2])) {
+    if (reply->elements == 3 && (equals(parts[0], "message") || equals(parts[0], "smessage")) &&
+        hf__reply_is_text(parts[2])) {
         message.type = HF__MESSAGE_PUBLISHED;
         message.text = parts[2]->str;
         message.len = (size_t)parts[2]->len;

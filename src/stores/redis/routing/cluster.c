@@ -10,6 +10,7 @@
 
 #include <utlist.h>
 
+#include "base/array.h"
 #include "base/error.h"
 #include "base/id.h"
 #include "base/name.h"
@@ -229,14 +230,8 @@ static void record_loss(change *c, hf__peer *peer, int slot)
 
     for (size_t i = 0; i < c->count && loss == NULL; i++)
         loss = c->losses[i].peer == peer ? &c->losses[i] : NULL;
-    if (loss == NULL && c->count == c->capacity) {
-        size_t     capacity = c->capacity > 0 ? c->capacity * 2 : 4;
-        slot_loss *more = realloc(c->losses, capacity * sizeof *more);
-        if (more == NULL)
-            return;
-        c->losses = more;
-        c->capacity = capacity;
-    }
+    if (loss == NULL && !HF_RESERVE(c->losses, c->capacity, c->count + 1))
+        return;
     if (loss == NULL) {
         loss = &c->losses[c->count++];
         *loss = (slot_loss){.peer = peer};

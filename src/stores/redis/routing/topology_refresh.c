@@ -3,7 +3,6 @@
 #include "stores/redis/routing/topology_refresh.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 

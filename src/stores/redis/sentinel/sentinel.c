@@ -381,11 +381,6 @@ static int64_t query_due_us(const sentinel_peer *peer)
 
 /* ---- replies ---- */
 
-static bool is_text(const redisReply *reply)
-{
-    return reply->type == REDIS_REPLY_STRING || reply->type == REDIS_REPLY_STATUS;
-}
-
 /* Validates a host and port that a Sentinel announces. */
 static bool is_address(const char *host, const char *port)
 {
@@ -407,33 +402,24 @@ static void parse_address(sentinel_peer *peer, const redisReply *reply)
 {
     if (reply->type == REDIS_REPLY_ERROR)
         record_refusal(peer, reply);
-    if (reply->type != REDIS_REPLY_ARRAY || reply->elements != 2 || !is_text(reply->element[0]) ||
-        !is_text(reply->element[1]) || !is_address(reply->element[0]->str, reply->element[1]->str))
+    if (reply->type != REDIS_REPLY_ARRAY || reply->elements != 2 || !hf__reply_is_text(reply->element[0]) ||
+        !hf__reply_is_text(reply->element[1]) || !is_address(reply->element[0]->str, reply->element[1]->str))
         return;
     peer->new_view.has_master = true;
     snprintf(peer->new_view.host, sizeof peer->new_view.host, "%s", reply->element[0]->str);
     snprintf(peer->new_view.port, sizeof peer->new_view.port, "%s", reply->element[1]->str);
 }
 
-/* Looks up a field in a flat array of names and values. Returns NULL if it is missing. */
-static const redisReply *field(const redisReply *reply, const char *name)
-{
-    for (size_t i = 0; reply->type == REDIS_REPLY_ARRAY && i + 1 < reply->elements; i += 2)
-        if (is_text(reply->element[i]) && strcmp(reply->element[i]->str, name) == 0)
-            return reply->element[i + 1];
-    return NULL;
-}
-
 static int64_t number(const redisReply *reply, const char *name)
 {
-    const redisReply *value = field(reply, name);
+    const redisReply *value = hf__reply_field(reply, name);
 
     return value != NULL ? hf__reply_number(value, 0) : 0;
 }
 
 static void parse_master(sentinel_peer *peer, const redisReply *reply)
 {
-    const redisReply *flags = field(reply, "flags");
+    const redisReply *flags = hf__reply_field(reply, "flags");
 
     if (reply->type == REDIS_REPLY_ERROR)
         record_refusal(peer, reply);
@@ -442,15 +428,17 @@ static void parse_master(sentinel_peer *peer, const redisReply *reply)
                                          .replicas = number(reply, "num-slaves"),
                                          .others = number(reply, "num-other-sentinels"),
                                          .down_after_ms = number(reply, "down-after-milliseconds")};
-    if (flags != NULL && is_text(flags))
+    if (flags != NULL && hf__reply_is_text(flags))
         hf__name_show(flags->str, flags->len, peer->new_info.flags, sizeof peer->new_info.flags);
 }
 
 static void parse_others(sentinel_peer *peer, const redisReply *reply)
 {
     for (size_t i = 0; reply->type == REDIS_REPLY_ARRAY && i < reply->elements; i++) {
-        const redisReply *ip = field(reply->element[i], "ip"), *port = field(reply->element[i], "port");
-        if (ip != NULL && port != NULL && is_text(ip) && is_text(port) && is_address(ip->str, port->str))
+        const redisReply *ip = hf__reply_field(reply->element[i], "ip"),
+                         *port = hf__reply_field(reply->element[i], "port");
+        if (ip != NULL && port != NULL && hf__reply_is_text(ip) && hf__reply_is_text(port) &&
+            is_address(ip->str, port->str))
             add_discovered_peer(peer->sentinel, ip->str, port->str);
     }
 }
@@ -490,7 +478,7 @@ static void on_query_reply(sentinel_peer *peer, const redisReply *reply)
 /* A Sentinel may monitor many masters. Each message names the one that it concerns. */
 static bool is_message(const redisReply *reply)
 {
-    return reply->type == REDIS_REPLY_ARRAY && reply->elements == 3 && is_text(reply->element[0]) &&
+    return reply->type == REDIS_REPLY_ARRAY && reply->elements == 3 && hf__reply_is_text(reply->element[0]) &&
            strcmp(reply->element[0]->str, "message") == 0;
 }
 
@@ -500,7 +488,7 @@ static void on_reply(sentinel_peer *peer, const redisReply *reply, int64_t now_u
     hf_error    err;
 
     if (is_message(reply)) {
-        if (is_text(reply->element[2]) && strstr(reply->element[2]->str, name) != NULL)
+        if (hf__reply_is_text(reply->element[2]) && strstr(reply->element[2]->str, name) != NULL)
             on_failover_event(peer->sentinel);
     } else if (peer->await_count > 0) {
         on_query_reply(peer, reply);

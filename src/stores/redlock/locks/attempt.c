@@ -5,7 +5,6 @@
  */
 #include "stores/redlock/locks/attempt.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "base/error.h"

@@ -11,9 +11,7 @@
 #include <string.h>
 #include <utlist.h>
 
-#include "base/error.h"
 #include "base/id.h"
-#include "base/table.h"
 #include "base/time/clock.h"
 #include "stores/redlock/quorum/doubts.h"
 #include "stores/redlock/quorum/quorum_request.h"

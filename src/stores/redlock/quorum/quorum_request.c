@@ -7,8 +7,6 @@
  */
 #include "stores/redlock/quorum/quorum_request.h"
 
-#include <stdlib.h>
-
 #include "base/time/clock.h"
 #include "stores/redlock/quorum/servers.h"
 

@@ -14,7 +14,6 @@
 #include "base/error.h"
 #include "base/threads/thread.h"
 #include "base/time/clock.h"
-#include "base/url/url.h"
 #include "stores/redlock/quorum/urls.h"
 #include "stores/redlock/quorum/votes.h"
 #include "stores/redlock/quorum/waiters.h"

@@ -5,18 +5,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/id.h"
 
 hf__place *hf__queue_add(hf__queue *queue)
 {
-    if (queue->count == queue->allocated) {
-        size_t     allocated = queue->allocated > 0 ? 2 * queue->allocated : 8;
-        hf__place *places = realloc(queue->places, allocated * sizeof *places);
-        if (places == NULL)
-            return NULL;
-        queue->places = places;
-        queue->allocated = allocated;
-    }
+    if (!HF_RESERVE(queue->places, queue->allocated, queue->count + 1))
+        return NULL;
     memset(&queue->places[queue->count], 0, sizeof *queue->places);
     return &queue->places[queue->count++];
 }

@@ -82,3 +82,14 @@ hf__place *hf__sql_find_grant(const hf__queue *queue, const hf_id *id)
 
     return place != NULL && !hf__sql_was_released(place) && hf__queue_granted(queue, place) ? place : NULL;
 }
+
+int64_t hf__sql_number_of(const char *text, size_t len)
+{
+    bool    negative = len > 0 && text[0] == '-';
+    int64_t number = 0;
+
+    for (size_t i = negative; i < len && text[i] >= '0' && text[i] <= '9'; i++)
+        if (__builtin_mul_overflow(number, 10, &number) || __builtin_add_overflow(number, text[i] - '0', &number))
+            return 0;
+    return negative ? -number : number;
+}

@@ -21,6 +21,9 @@ typedef struct hf__sql_value {
 /* Receives one row, which is valid during the call. Returning false ends the statement without an error. */
 typedef bool hf__sql_row_fn(void *arg, const hf__sql_value *columns, int count);
 
+/* Returns the number with which a column's text begins, or 0. The text needs no NUL. */
+int64_t hf__sql_number_of(const char *text, size_t len);
+
 /* Reads the first column of the first row into an int64_t. */
 bool hf__sql_number_row(void *number, const hf__sql_value *columns, int count);
 

@@ -6,10 +6,10 @@
 #include <poll.h>
 #include <pthread.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include <utlist.h>
 
+#include "base/array.h"
 #include "base/error.h"
 #include "base/os/poll.h"
 #include "base/os/wakeup.h"
@@ -80,22 +80,6 @@ static void step_sources(hf__event_loop *loop)
     pthread_mutex_unlock(&loop->mutex);
 }
 
-/* Makes space for count + 1 descriptors. */
-static bool reserve(hf__event_loop *loop, size_t count)
-{
-    size_t         capacity = loop->capacity * 2;
-    struct pollfd *more;
-
-    if (count < loop->capacity)
-        return true;
-    more = realloc(loop->fds, capacity * sizeof *more);
-    if (more == NULL)
-        return false;
-    loop->fds = more;
-    loop->capacity = capacity;
-    return true;
-}
-
 /* Fills loop->fds from the current sources and sets *due_us. Returns the number of descriptors. */
 static size_t build_poll_set(hf__event_loop *loop, int64_t *due_us)
 {
@@ -111,7 +95,7 @@ static size_t build_poll_set(hf__event_loop *loop, int64_t *due_us)
         source->poll.revents = 0;
         if (source->poll.fd < 0)
             continue;
-        if (reserve(loop, count))
+        if (HF_RESERVE(loop->fds, loop->capacity, count + 1))
             loop->fds[count++] = source->poll;
         else if (*due_us > hf__after_ms(hf__now_us(), FALLBACK_POLL_MS))
             *due_us = hf__after_ms(hf__now_us(), FALLBACK_POLL_MS);

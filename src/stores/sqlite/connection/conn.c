@@ -2,8 +2,6 @@
 /* The SQLite connection. See conn.h. */
 #include "stores/sqlite/connection/conn.h"
 
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 

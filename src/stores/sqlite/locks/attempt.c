@@ -2,10 +2,6 @@
 /* The attempt operation: one transaction that reads the queue and decides whether the claim is granted. */
 #include "stores/sqlite/locks/transaction.h"
 
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
 #include "base/error.h"
 #include "base/time/clock.h"
 #include "stores/shared/note.h"

@@ -2,8 +2,6 @@
 /* The release and break operations: they remove or downgrade claims, and collect the waiters to wake. */
 #include "stores/sqlite/locks/transaction.h"
 
-#include <string.h>
-
 #include "base/error.h"
 #include "base/id.h"
 #include "base/time/clock.h"

@@ -2,8 +2,6 @@
 /* The renew operation: a batch of claims in one transaction. */
 #include "stores/sqlite/locks/transaction.h"
 
-#include <string.h>
-
 #include "base/time/clock.h"
 
 /* Looks the ticket up if the claim's attempt never returned one. *ticket is 0 if the claim has no row. */

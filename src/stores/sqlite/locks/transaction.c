@@ -2,10 +2,7 @@
 /* A write transaction on one name's queue: it reads the queue, changes it, and finds the waiters to wake. */
 #include "stores/sqlite/locks/transaction.h"
 
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
+#include "base/array.h"
 #include "base/assert.h"
 #include "base/id.h"
 #include "stores/sqlite/locks/read_queue.h"
@@ -97,14 +94,8 @@ bool hf__txn_add_wake(void *arg, hf__place *place)
 {
     hf__txn_wakes *wakes = arg;
 
-    if (wakes->count == wakes->capacity) {
-        size_t        capacity = wakes->capacity > 0 ? 2 * wakes->capacity : 8;
-        hf__txn_wake *list = realloc(wakes->list, capacity * sizeof *list);
-        if (list == NULL)
-            return false;
-        wakes->list = list;
-        wakes->capacity = capacity;
-    }
+    if (!HF_RESERVE(wakes->list, wakes->capacity, wakes->count + 1))
+        return false;
     wakes->list[wakes->count++] = (hf__txn_wake){place->liveness, place->id};
     return true;
 }

@@ -9,7 +9,6 @@
 #include "base/id.h"
 #include "stores/zookeeper/admin/admin.h"
 #include "stores/zookeeper/admin/walk.h"
-#include "stores/zookeeper/marks/mark.h"
 #include "stores/zookeeper/protocol/node_data.h"
 #include "stores/zookeeper/protocol/queue.h"
 #include "stores/zookeeper/session/call.h"

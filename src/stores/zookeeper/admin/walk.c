@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/id.h"
 #include "stores/shared/queue_rule.h"
 #include "stores/zookeeper/protocol/node_data.h"
@@ -37,17 +38,9 @@ static void walk_free(void *state)
 /* Takes ownership of `path`. */
 static bool add_todo(hf__zk_walk *walk, char *path)
 {
-    if (path == NULL)
+    if (path == NULL || !HF_RESERVE(walk->todo, walk->todo_capacity, walk->todo_count + 1)) {
+        free(path);
         return false;
-    if (walk->todo_count == walk->todo_capacity) {
-        size_t capacity = walk->todo_capacity > 0 ? 2 * walk->todo_capacity : 16;
-        char **more = realloc(walk->todo, capacity * sizeof *more);
-        if (more == NULL) {
-            free(path);
-            return false;
-        }
-        walk->todo = more;
-        walk->todo_capacity = capacity;
     }
     walk->todo[walk->todo_count++] = path;
     return true;
@@ -55,14 +48,8 @@ static bool add_todo(hf__zk_walk *walk, char *path)
 
 static hf__zk_walk_node *add_node(hf__zk_walk *walk)
 {
-    if (walk->node_count == walk->node_capacity) {
-        size_t            capacity = walk->node_capacity > 0 ? 2 * walk->node_capacity : 16;
-        hf__zk_walk_node *more = realloc(walk->nodes, capacity * sizeof *more);
-        if (more == NULL)
-            return NULL;
-        walk->nodes = more;
-        walk->node_capacity = capacity;
-    }
+    if (!HF_RESERVE(walk->nodes, walk->node_capacity, walk->node_count + 1))
+        return NULL;
     memset(&walk->nodes[walk->node_count], 0, sizeof *walk->nodes);
     return &walk->nodes[walk->node_count++];
 }

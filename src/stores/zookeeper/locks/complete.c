@@ -9,7 +9,6 @@
 #include "stores/zookeeper/locks/attempt.h"
 #include "stores/zookeeper/locks/locks.h"
 #include "stores/zookeeper/marks/mark.h"
-#include "stores/zookeeper/session/call.h"
 #include "stores/zookeeper/session/claim.h"
 #include "stores/zookeeper/session/cleanup.h"
 #include "stores/zookeeper/session/operation.h"

@@ -7,10 +7,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
+#include "base/array.h"
 #include "base/hex.h"
 #include "base/unicode.h"
 #include "stores/shared/database/driver/statements.h"
+
+#define CAPACITY_MIN 2048
 
 void hf__batch_init(hf__batch *batch, const hf__dialect *dialect, bool ascii)
 {
@@ -37,21 +41,10 @@ void hf__batch_free(hf__batch *batch)
 /* Reserves `more` bytes and a NUL. Returns NULL if out of memory. */
 static char *reserve(hf__batch *batch, size_t more)
 {
-    size_t capacity = batch->capacity > 0 ? batch->capacity : 2048;
-    char  *text;
-
-    while (capacity < batch->len + more + 1)
-        capacity *= 2;
-    if (capacity > batch->capacity) {
-        text = realloc(batch->text, capacity);
-        if (text == NULL) {
-            batch->failed = true;
-            return NULL;
-        }
-        batch->text = text;
-        batch->capacity = capacity;
-    }
-    return batch->text + batch->len;
+    if (HF_RESERVE(batch->text, batch->capacity, MAX(batch->len + more + 1, CAPACITY_MIN)))
+        return batch->text + batch->len;
+    batch->failed = true;
+    return NULL;
 }
 
 static void put(hf__batch *batch, const char *text, size_t len)

@@ -10,8 +10,6 @@
  */
 #include "stores/shared/database/locks/attempt.h"
 
-#include <stdlib.h>
-#include <string.h>
 #include <sys/param.h>
 
 #include "base/error.h"

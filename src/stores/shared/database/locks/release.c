@@ -5,8 +5,6 @@
  */
 #include "stores/shared/database/locks/release.h"
 
-#include <string.h>
-
 #include "base/error.h"
 #include "base/id.h"
 #include "base/time/clock.h"

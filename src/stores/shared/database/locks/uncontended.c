@@ -20,7 +20,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/error.h"
 #include "base/time/clock.h"
 #include "stores/shared/database/client/cookie.h"
 #include "stores/shared/database/client/round_trip.h"

@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: MIT */
+/* Growing an array on the heap. The command uses this too. */
+#ifndef HF_BASE_ARRAY_H
+#define HF_BASE_ARRAY_H
+
+#include <stdbool.h>
+#include <stdlib.h>
+
+/* Makes space for `count` elements, and at least doubles the capacity if it must grow. Returns false if out of memory,
+ * and then changes nothing. The arguments are evaluated more than once. */
+#define HF_RESERVE(array, capacity, count)                                                                             \
+    ((count) <= (capacity) ||                                                                                          \
+     ((array) = hf__array_grow(array, &(capacity), count, sizeof *(array)), (count) <= (capacity)))
+
+static inline void *hf__array_grow(void *array, size_t *capacity, size_t count, size_t size)
+{
+    size_t doubled = 2 * *capacity + 8, wanted = count > doubled ? count : doubled;
+    void  *grown = realloc(array, wanted * size);
+
+    if (grown == NULL)
+        return array;
+    *capacity = wanted;
+    return grown;
+}
+
+#endif
