@@ -96,3 +96,11 @@ func TestAPrefixCountsTheTimeOfItsWaits(t *testing.T) {
 	waited := float64(wait.end(acquiresBusy).Microseconds()) / 1e6
 	expectFigures(t, m.snapshot(agentGauges{}), figures{"prefix_wait_seconds_total order": waited})
 }
+
+func TestALabelIsNeverEmptyAndKeepsItsSpaces(t *testing.T) {
+	for name, want := range map[string]string{"#holdfast-a:1": "#holdfast-a", "a ~\n": `a ~\x0a`} {
+		if got := labelOf(prefixOf(name)); got != want {
+			t.Errorf("%q has the label %q, want %q", name, got, want)
+		}
+	}
+}

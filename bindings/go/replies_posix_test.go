@@ -47,3 +47,16 @@ func TestPingsGoOnWhileTheirRepliesAreUnread(t *testing.T) {
 	a.stdout.mu.Unlock()
 	expect(t, grant.Unlock(), nil)
 }
+
+func TestATickTakesTheRepliesThatHaveArrived(t *testing.T) {
+	reader, writer, err := os.Pipe()
+	expect(t, err, nil)
+	defer reader.Close()
+	defer writer.Close()
+	isTaken := false
+	a := &agent{stdout: &replyPipe{file: reader, receive: func(reply) { isTaken = true }}}
+	must(writer.WriteString(`{"id":1,"status":"HF_OK"}` + "\n"))
+	if a.tick(); !isTaken {
+		t.Error("the reply is left to a goroutine that may not get the processor")
+	}
+}
