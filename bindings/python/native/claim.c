@@ -137,8 +137,8 @@ static bool add_members(Claim *self, PyObject *claims, lock_set *set, bool is_fo
     return true;
 }
 
-/* Returns false with an exception set. An hf_all that is never acquired releases nothing when it is freed, so it need not
- * own its members' handles. */
+/* Returns false with an exception set. An hf_all that is never acquired releases nothing when it is freed, so it
+ * need not own its members' handles. */
 static bool create_all(Claim *self, lock_set *set, bool is_for_release)
 {
     hf_error err;

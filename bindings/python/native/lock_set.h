@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * An hf_all together with the handles of its members. Python uses it only to acquire them, and may release each by itself.
+ * An hf_all together with the handles of its members. Python only acquires it, and may release each member by itself.
  * But hf_free() of an hf_all would release the members, and must come before theirs. So the last user frees them all.
  */
 #ifndef HOLDFAST_PYTHON_LOCK_SET_H

@@ -33,7 +33,8 @@ typedef struct hf__all {
     hf_lock        *members[];
 } hf__all;
 
-/* Compares two places in the caller's array. A writer must stay ahead of a reader of its name, so they keep their order. */
+/* Compares two places in the caller's array. Members of one name keep their order, because a writer must stay ahead of
+ * a reader. */
 static int compare_places(const void *a, const void *b)
 {
     hf_lock *const *one = *(hf_lock *const *const *)a, *const *other = *(hf_lock *const *const *)b;

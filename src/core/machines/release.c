@@ -300,7 +300,8 @@ static int fail_unsent(hf_request *request)
     return hf__fail(&request->err, HF_EUNREACHABLE, "the deadline passed before the release could be sent");
 }
 
-/* Under the mutex, after the release of the handle's own name. If that has found a loss, the partner is not marked done. */
+/* Under the mutex, after the release of the handle's own name. If that has found a loss, the partner is not marked
+ * done. */
 static void turn_to_partner(hf__release *release)
 {
     hf__held_grant *partner = release->partner;
