@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Runs a release beside today's code: a pair on each store, a pair through the agent, and a guarded transaction.
+"""Runs a release beside today's code: a pair on each store, a pair through the agent, and transactions.
 
 The two versions take turns on one server, which does not flush its writes. A cell has today's figure, the release's,
 and their ratio. Times and their ratios are the medians of the rounds.
@@ -23,6 +23,14 @@ ROOT = Path(__file__).resolve().parents[2]
 LAST_RELEASE = "4b9d03d4"
 STORES = ["sqlite", "redis", "redlock", "postgresql", "pgbouncer", "mysql", "etcd", "zookeeper"]
 LANGUAGES = ["go", "node", "java", "python"]
+WORKERS = ["c/libpq", "c/libmariadb", "go/sql", "java/datasource", "node/pg", "node/mysql2", "python/dbapi"]
+ONLY_ON = {"c/libpq": "postgresql", "node/pg": "postgresql", "c/libmariadb": "mysql", "node/mysql2": "mysql"}
+TRANSACTIONS = {
+    "plain transaction": "unguarded",
+    "guarded transaction": "transact\tname={name}",
+    "guarded transaction with a key": "transact\tname={name}\tkey={key}\tresult=paid",
+    "transaction lock": "unguarded\tlock={name}",
+}
 
 Start = Callable[[Version, str], Subject]
 
@@ -35,9 +43,9 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument(
         "--workers",
         nargs="*",
-        default=["go/sql"],
+        default=WORKERS,
         metavar="LANGUAGE/LIBRARY",
-        help="of tests/clients/transactions. Python's need scripts/tools/with-wheel",
+        help="of tests/clients/transactions, such as python/sqlalchemy",
     )
     parser.add_argument("--languages", action="store_true", help="also a pair on Redis in Go, Node, Java and Python")
     parser.add_argument("--built", action="store_true", help="use the workers that an earlier run has built")
@@ -74,8 +82,8 @@ def rows_of(store: str, options: argparse.Namespace) -> Iterator[tuple[str, Star
         for language in LANGUAGES if options.languages else ():
             yield f"pair in {language.capitalize()}", partial(LanguagePairs, language)
     for worker in options.workers if store in ("postgresql", "mysql") else ():
-        yield f"plain transaction, {worker}", partial(Transactions, worker, "unguarded")
-        yield f"guarded transaction, {worker}", partial(Transactions, worker, "transact")
+        for label, command in TRANSACTIONS.items() if ONLY_ON.get(worker, store) == store else ():
+            yield f"{label}, {worker}", partial(Transactions, worker, command)
 
 
 def cell(rounds: Sequence[Sequence[float]]) -> str:
@@ -89,7 +97,7 @@ def compare(start: Start, versions: list[Version], server: Server, options: argp
     with ExitStack() as stack:
         subjects = [stack.enter_context(closing(start(version, server.url))) for version in versions]
         for subject in subjects:
-            subject.repeat(options.operations)
+            subject.repeat(5 * options.operations)  # for the compilers of Java and Node
         rounds = [[time_round(each, server, options.operations) for each in subjects] for _ in range(options.rounds)]
     return [
         cell([[each.requests for each in counts]]),

@@ -97,7 +97,7 @@ def run_sql(url: str, sql: str) -> None:
 
 
 class Transactions(Subject):
-    """One UPDATE under a lock in memory and a new key, in a database with the version's own schema."""
+    """One UPDATE as the work of a worker's command, with a store in memory and the version's own schema."""
 
     def __init__(self, worker: str, command: str, version: Version, url: str) -> None:
         database = f"bench_{uuid.uuid4().hex}"
@@ -105,13 +105,13 @@ class Transactions(Subject):
         url = f"{url.rpartition('/')[0]}/{database}"
         run_sql(url, "CREATE TABLE account (id CHAR(1) PRIMARY KEY, balance INT); INSERT INTO account VALUES ('a', 0)")
         language, library = worker.split("/")
-        agent = str(version.build / "cli/holdfast")
-        super().__init__(version.workers / language / "worker", library, url, "memory:", HOLDFAST_AGENT=agent)
+        programs = {"HOLDFAST_AGENT": f"{version.build}/cli/holdfast", "LD_LIBRARY_PATH": f"{version.build}/src"}
+        super().__init__(version.workers / language / "worker", library, url, "memory:", **programs)
         self._command = command
         self.ask("install")
 
     def repeat(self, times: int) -> int:
         work = "sql=UPDATE account SET balance = balance + 1 WHERE id = 'a'"
         for _ in range(times):
-            self.ask("\t".join([self._command, f"name={self.name}", f"key={uuid.uuid4().hex}", "result=paid", work]))
+            self.ask(f"{self._command.format(name=self.name, key=uuid.uuid4().hex)}\t{work}")
         return times

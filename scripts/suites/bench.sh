@@ -16,12 +16,12 @@ bench_redis() {
     bench/run "$build" redis "$@"
 }
 
-# The last release beside today's code: the requests and the server's time for a pair and for a guarded transaction.
+# The last release beside today's code: the requests and the server's time for a pair and for transactions.
 bench_release() {
     need tests
     PATH=$(scripts/tools/client-tools)
     [[ " $* " != *" --languages "* ]] || need_peers redisson node-redlock
-    python3 -B bench/release/compare.py "$build" "$@"
+    HF_QUICK=1 with_wheel bench/release/compare.py "$build" "$@"
 }
 
 # The cost of a guard.
