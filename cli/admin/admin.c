@@ -10,11 +10,9 @@
 
 #include "common/clock.h"
 #include "common/duration.h"
-#include "common/exit.h"
 #include "common/log.h"
 #include "common/option.h"
 #include "common/secret.h"
-#include "common/store.h"
 
 #define TIMEOUT_MIN_MS 10 /* the library's bounds */
 #define TIMEOUT_MAX_MS 600000

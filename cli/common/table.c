@@ -5,7 +5,6 @@
 #include <ctype.h>
 #include <inttypes.h>
 #include <libsmartcols.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

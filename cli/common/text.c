@@ -3,7 +3,6 @@
 #include "common/text.h"
 
 #include <langinfo.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

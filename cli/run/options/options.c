@@ -14,7 +14,6 @@
 
 #include "common/clock.h"
 #include "common/duration.h"
-#include "common/exit.h"
 #include "common/help.h"
 #include "common/log.h"
 #include "common/option.h"

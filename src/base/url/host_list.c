@@ -6,11 +6,7 @@
 #include <string.h>
 
 #include "base/error.h"
-
-static int no_memory(hf_error *err)
-{
-    return hf__fail(err, HF_EEXHAUSTED, "out of memory for the hosts of a URL");
-}
+#include "base/url/url.h"
 
 static bool is_port(const char *text)
 {
@@ -78,7 +74,7 @@ static int parse_host(hf__host_port *host, char *text, const hf__host_rules *rul
         return hf__fail(err, HF_EINVALID, "the URL has an invalid port; use a number from 1 to 65535");
     host->name = strdup(given.name[0] != '\0' || rules->has_sockets ? given.name : "localhost");
     host->port = strdup(given.port != NULL ? given.port : rules->default_port);
-    return host->name != NULL && host->port != NULL ? HF_OK : no_memory(err);
+    return host->name != NULL && host->port != NULL ? HF_OK : hf__url_no_memory(err);
 }
 
 /* People write "one, two". The name of a folder may end with a space. */
@@ -109,7 +105,7 @@ int hf__host_list_parse(hf__host_port **hosts, size_t *count, const char *list, 
     *count = 0;
     *hosts = calloc(count_hosts(list), sizeof **hosts);
     if (text == NULL || *hosts == NULL)
-        status = no_memory(err);
+        status = hf__url_no_memory(err);
     else if (rules->max > 0 && count_hosts(list) > rules->max)
         status = hf__fail(err, HF_EINVALID, "the URL has more than %zu hosts", rules->max);
     while (status == HF_OK && (one = strsep(&rest, ",")) != NULL)

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/error.h"
+#include "base/url/url.h"
 
 const hf__url_option hf__login_options[] = {
     {"user username", HF__AS_TEXT(hf__login, user)},
@@ -14,11 +15,6 @@ const hf__url_option hf__login_options[] = {
     {NULL},
 };
 
-static int no_memory(hf_error *err)
-{
-    return hf__fail(err, HF_EEXHAUSTED, "out of memory for a store URL");
-}
-
 static int take(char **field, const char *text, const char *name, hf_error *err)
 {
     if (text == NULL || (*field != NULL && strcmp(*field, text) == 0))
@@ -26,7 +22,7 @@ static int take(char **field, const char *text, const char *name, hf_error *err)
     if (*field != NULL)
         return hf__fail(err, HF_EINVALID, "the store URL has one %s before its '@' and another in %s=; remove one",
                         name, name);
-    return (*field = strdup(text)) != NULL ? HF_OK : no_memory(err);
+    return (*field = strdup(text)) != NULL ? HF_OK : hf__url_no_memory(err);
 }
 
 static int open_file(hf__login *login, hf_error *err)
@@ -35,7 +31,7 @@ static int open_file(hf__login *login, hf_error *err)
 
     if (status != HF_OK)
         return status;
-    return (login->password = hf__password_get(login->file)) != NULL ? HF_OK : no_memory(err);
+    return (login->password = hf__password_get(login->file)) != NULL ? HF_OK : hf__url_no_memory(err);
 }
 
 int hf__login_settle(hf__login *login, const hf_url *url, const char *variable, hf_error *err)

@@ -214,7 +214,7 @@ static int fill(hf_url *url, const UriUriA *uri, const url_parts *parts, const c
     if (ok)
         return HF_OK;
     hf__url_finish(url);
-    return hf__fail(err, HF_EEXHAUSTED, "out of memory for a store URL");
+    return hf__url_no_memory(err);
 }
 
 /* ":pa/ss@host": a '/' or '?' in a password ends the authority, and the rest of the password looks like a path or an
@@ -263,7 +263,7 @@ int hf__url_parse(hf_url *url, const char *text, hf_error *err)
         return hf__url_refuse_cut_password(err);
     status = uriParseSingleUriA(&uri, parts.rest, &at);
     if (status == URI_ERROR_MALLOC)
-        return hf__fail(err, HF_EEXHAUSTED, "out of memory for a store URL");
+        return hf__url_no_memory(err);
     if (status != URI_SUCCESS && at != NULL && *at == '\\')
         return hf__fail(err, HF_EINVALID,
                         "the store URL is malformed: it has a backslash (write a path with /, or a backslash as %%5C)");
@@ -354,4 +354,9 @@ void hf__url_remove_param(hf_url *url, const char *key)
         memmove(&params[i], &params[i + 1], (--url->param_count - i) * sizeof *params);
         return;
     }
+}
+
+int hf__url_no_memory(hf_error *err)
+{
+    return hf__fail(err, HF_EEXHAUSTED, "out of memory for a store URL");
 }

@@ -20,6 +20,8 @@ bool hf__url_has_stray_password(const hf_url *url);
 /* Removes the first parameter with this key. url->text stays as it is. */
 void hf__url_remove_param(hf_url *url, const char *key);
 
+int hf__url_no_memory(hf_error *err); /* returns HF_EEXHAUSTED */
+
 /* Both return HF_EINVALID. The first is for an '@' in an option's name, the second for two values of one setting. */
 int hf__url_refuse_cut_password(hf_error *err);
 int hf__url_refuse_conflict(const char *key, const char *other, hf_error *err);

@@ -5,10 +5,7 @@
 #include <pthread.h>
 #include <string.h>
 
-#include "base/assert.h"
 #include "base/threads/thread.h"
-#include "base/time/clock.h"
-#include "core/client/client.h"
 
 typedef struct completion {
     pthread_mutex_t mutex;
@@ -33,11 +30,20 @@ static void call_done(hf_request *request)
     pthread_mutex_unlock(&done->mutex);
 }
 
-static void call_and_wait(hf_store *store, hf_request *request, hf_request *next, hf__beside *beside)
+void hf__call(hf_client *client, hf_request *request, hf_request *next, hf__beside *beside)
 {
+    hf_store  *store = client->store;
     size_t     further = beside != NULL ? beside->count : 0;
     completion done = {.pending = 1 + further};
 
+    if ((store->ops->caps & HF_CAP_IN_CALL) != 0 && further == 0) {
+        request->done = hf__call_note_done;
+        hf__call_begin(store, request);
+        HF_ASSERT(request->done == hf__call_done_again, "a store with HF_CAP_IN_CALL calls done() inside begin()");
+        if (next != NULL)
+            hf__call_begin(store, next);
+        return;
+    }
     pthread_mutex_init(&done.mutex, NULL);
     hf__cond_init(&done.cond);
     for (size_t i = 0; i < further; i++) {
@@ -61,26 +67,6 @@ static void call_and_wait(hf_store *store, hf_request *request, hf_request *next
     pthread_mutex_destroy(&done.mutex);
 }
 
-void hf__call(hf_client *client, hf_request *request, hf_request *next)
-{
-    hf_store *store = client->store;
-
-    if ((store->ops->caps & HF_CAP_IN_CALL) != 0) {
-        request->done = hf__call_note_done;
-        hf__call_begin(store, request);
-        HF_ASSERT(request->done == hf__call_done_again, "a store with HF_CAP_IN_CALL calls done() inside begin()");
-        if (next != NULL)
-            hf__call_begin(store, next);
-        return;
-    }
-    call_and_wait(store, request, next, NULL);
-}
-
-void hf__call_beside(hf_client *client, hf_request *request, hf__beside *beside)
-{
-    call_and_wait(client->store, request, NULL, beside);
-}
-
 int hf__call_admin(hf_client *client, hf_request *request, hf_error *err)
 {
     int64_t begun_us = hf__now_us();
@@ -95,7 +81,7 @@ int hf__call_admin(hf_client *client, hf_request *request, hf_error *err)
     if (status != HF_OK)
         return status;
     request->deadline_us = hf__after_ms(begun_us, client->server_timeout_ms);
-    hf__call(client, request, NULL);
+    hf__call(client, request, NULL, NULL);
     status = request->status;
     if (status != HF_OK)
         hf__client_name_timeout(client, begun_us, &request->err);

@@ -30,11 +30,9 @@ static inline void hf__call_note_done(hf_request *request)
 }
 
 /* Returns when `request` is complete, at its deadline at the latest. If `next` is not NULL, it is begun right after
- * `request` and is not waited for. Call without the client's mutex. */
-void hf__call(hf_client *client, hf_request *request, hf_request *next);
-
-/* Like hf__call(), but begins the requests of `beside` first, and waits for them too. */
-void hf__call_beside(hf_client *client, hf_request *request, hf__beside *beside);
+ * `request` and is not waited for. The requests of `beside`, which may be NULL too, are begun first and are waited for.
+ * Call without the client's mutex. */
+void hf__call(hf_client *client, hf_request *request, hf_request *next, hf__beside *beside);
 
 /* The same for a list, break or check, whose name ends with NUL. It sets the deadline: one server timeout from now.
  * Returns the request's status, or HF_ECLOSED. */

@@ -2,7 +2,6 @@
 /* The queue of lost callbacks and the thread that runs them. */
 #include "core/client/callbacks.h"
 
-#include <pthread.h>
 #include <stdlib.h>
 #include <utlist.h>
 

@@ -3,16 +3,13 @@
 #include "core/client/client.h"
 
 #include <inttypes.h>
-#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 
-#include "base/assert.h"
 #include "base/error.h"
 #include "base/id.h"
-#include "base/threads/fork.h"
 #include "base/time/clock.h"
 #include "base/time/duration.h"
 

@@ -9,7 +9,6 @@
 
 #include "base/assert.h"
 #include "base/time/clock.h"
-#include "core/client/acquire_state.h"
 #include "core/client/client.h"
 #include "core/client/grant_state.h"
 #include "core/client/lock.h"

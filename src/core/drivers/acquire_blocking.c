@@ -18,7 +18,6 @@
 #include "core/client/client.h"
 #include "core/client/lock.h"
 #include "core/drivers/worker.h"
-#include "core/machines/acquire.h"
 
 typedef struct blocking {
     hf__acquire    acquire;
@@ -107,10 +106,7 @@ int hf__acquire_blocking(hf_lock *lock, int64_t wait_ms, const hf__bounds *bound
     next = hf__acquire_begin(&run.acquire, lock, wait_ms, false, bounds);
     while (next != HF__NEXT_DONE) {
         if (next == HF__NEXT_SEND) {
-            if (run.acquire.beside != NULL)
-                hf__call_beside(lock->client, &run.acquire.request, run.acquire.beside);
-            else
-                hf__call(lock->client, &run.acquire.request, NULL);
+            hf__call(lock->client, &run.acquire.request, NULL, run.acquire.beside);
             next = hf__acquire_on_reply(&run.acquire);
         } else {
             next = sleep_until_due(&run);

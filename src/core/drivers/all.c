@@ -15,7 +15,6 @@
 #include "core/client/lock.h"
 #include "core/drivers/fan_out.h"
 #include "core/drivers/worker.h"
-#include "core/grants/accessors.h"
 #include "core/grants/held_grant.h"
 #include "core/grants/unconfirmed.h"
 #include "core/machines/rounds.h"

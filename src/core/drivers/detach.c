@@ -28,7 +28,7 @@ static int ask_store(const hf_lock *lock, hf_request *request, hf_error *err)
     int64_t    begun_us = hf__now_us();
 
     hf__client_unlock(client);
-    hf__call(client, request, NULL);
+    hf__call(client, request, NULL, NULL);
     hf__client_lock(client);
     if (request->status == HF_OK)
         return request->verdict.found ? HF_OK : fail_lost(lock, err);

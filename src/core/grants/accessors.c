@@ -150,7 +150,7 @@ int hf__renew_until(hf_lock *lock, int64_t lease_ms, int64_t bound_us, hf_error 
         status = renew_begin(&renew, lock, lease_ms, bound_us, err);
         if (status == HF_OK) {
             hf__client_unlock(client);
-            hf__call(client, &renew.request, NULL);
+            hf__call(client, &renew.request, NULL, NULL);
             hf__client_lock(client);
             status = renew_finish(&renew, err);
         }

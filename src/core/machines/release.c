@@ -18,7 +18,6 @@
 #include "core/client/local_queue.h"
 #include "core/client/lock.h"
 #include "core/client/once.h"
-#include "core/client/window.h"
 #include "core/grants/accessors.h"
 #include "core/grants/forced_claim.h"
 #include "core/grants/held_grant.h"
@@ -369,14 +368,10 @@ static void send_release(hf_client *client, hf__release *release, int64_t bound_
     hf_request *request = &release->request;
     hf_request *next = release->next != NULL ? &release->next->request : NULL;
 
-    if (release->beside != NULL) { /* these follow an earlier request, so they have its bound */
-        hf__call_beside(client, request, release->beside);
-        return;
-    }
     if (bound_us < request->deadline_us)
         request->deadline_us = bound_us;
-    if (request->deadline_us > hf__now_us()) {
-        hf__call(client, request, next);
+    if (request->deadline_us > hf__now_us() || release->beside != NULL) { /* each of those needs a reply */
+        hf__call(client, request, next, release->beside);
         return;
     }
     request->status = fail_unsent(request);

@@ -8,6 +8,7 @@
 #include "base/error.h"
 #include "base/url/host_list.h"
 #include "base/url/ignored_options.h"
+#include "base/url/url.h"
 #include "stores/shared/database/client/pool.h"
 
 #define PORT 3306
@@ -44,11 +45,6 @@ static const hf__url_option options[] = {
     {NULL},
 };
 
-static int no_memory(hf_error *err)
-{
-    return hf__fail(err, HF_EEXHAUSTED, "out of memory for a store URL");
-}
-
 static int read_host(hf__my_target *target, const hf_url *url, hf_error *err)
 {
     static const hf__host_rules rules = {.default_port = "", .has_bare_ipv6 = true};
@@ -63,7 +59,7 @@ static int read_host(hf__my_target *target, const hf_url *url, hf_error *err)
         target->port = target->tcp ? (unsigned)strtoul(hosts[0].port, NULL, 10) : PORT;
         target->local = !target->tcp && strcmp(hosts[0].name, "localhost") == 0;
         if ((target->host = strdup(hosts[0].name)) == NULL)
-            status = no_memory(err);
+            status = hf__url_no_memory(err);
     }
     hf__host_list_free(hosts, count);
     return status;
@@ -77,7 +73,7 @@ static int read_location(hf__my_target *target, const hf_url *url, hf_error *err
     if (database == NULL || database[0] == '\0' || strchr(database, '/') != NULL)
         return hf__fail(err, HF_EINVALID, "missing database in the store URL; write mysql://user@host/database");
     if ((target->url = strdup(url->text)) == NULL || (target->database = strdup(database)) == NULL)
-        return no_memory(err);
+        return hf__url_no_memory(err);
     if ((status = read_host(target, url, err)) != HF_OK)
         return status;
     if (target->socket != NULL && !target->local) /* the client library would silently ignore the socket */

@@ -10,7 +10,6 @@
 #include "base/id.h"
 #include "base/threads/thread.h"
 #include "base/time/clock.h"
-#include "stores/postgres/connect.h"
 #include "stores/postgres/dialect.h"
 #include "stores/shared/database/client/opening.h"
 #include "stores/shared/database/client/round_trip.h"

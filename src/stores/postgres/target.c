@@ -46,11 +46,6 @@ static const hf__url_option options[] = {
     {NULL},
 };
 
-static int no_memory(hf_error *err)
-{
-    return hf__fail(err, HF_EEXHAUSTED, "out of memory for a store URL");
-}
-
 /* The keyword's last value, as in libpq, or NULL. */
 static const char *value_of(const hf__pg_target *target, const char *keyword)
 {
@@ -78,7 +73,7 @@ static int add_keyword(hf__pg_target *target, const char *keyword, const char *v
     target->keywords[i] = strdup(keyword);
     target->values[i] = strdup(value);
     target->count++;
-    return target->keywords[i] != NULL && target->values[i] != NULL ? HF_OK : no_memory(err);
+    return target->keywords[i] != NULL && target->values[i] != NULL ? HF_OK : hf__url_no_memory(err);
 }
 
 /* For a keyword that another spelling has given: it may not override the URL, as libpq's own spelling would. */
@@ -293,7 +288,7 @@ static int add_params(hf__pg_target *target, const hf_url *url, hf_error *err)
     PQconninfoOption *known = PQconninfoParse("", NULL); /* PQconndefaults() would look up a service and the user */
     hf_url_param     *params = calloc(url->param_count + 1, sizeof *params);
     hf_url            rest = {.text = url->text, .scheme = url->scheme, .params = params};
-    int               status = known != NULL && params != NULL ? HF_OK : no_memory(err);
+    int               status = known != NULL && params != NULL ? HF_OK : hf__url_no_memory(err);
 
     if (status == HF_OK)
         status = add_native(target, url, known, &rest, err);
@@ -465,7 +460,7 @@ static int split_hosts(hf__pg_target *target, const PQconninfoOption *all, hf_er
         target->ports[i] = port;
         target->host_count++;
         if (name == NULL || address == NULL || port == NULL)
-            return no_memory(err);
+            return hf__url_no_memory(err);
         target->hosts[i].resolve = address[0] == '\0' && name[0] != '\0' && name[0] != '/' && name[0] != '@';
     }
     return HF_OK;
@@ -488,7 +483,7 @@ static int read_options(hf__pg_target *target, int64_t timeout_ms, PQconninfoOpt
         return status;
     *all = PQconninfo(conn);
     hf__pg_finish(conn);
-    return *all != NULL ? HF_OK : no_memory(err);
+    return *all != NULL ? HF_OK : hf__url_no_memory(err);
 }
 
 static int resolve_options(hf__pg_target *target, int64_t timeout_ms, hf_error *err)
@@ -522,7 +517,7 @@ int hf__pg_target_open(hf__pg_target *target, const hf_url *url, hf__pg_use use,
     target->create = target->notifications = true;
     target->connections = HF__POOL_SIZE;
     target->url = strdup(url->text);
-    status = target->url != NULL ? HF_OK : no_memory(err);
+    status = target->url != NULL ? HF_OK : hf__url_no_memory(err);
     if (status == HF_OK && url->host != NULL)
         status = add_hosts(target, url->host, err);
     if (status == HF_OK && url->user != NULL)

@@ -9,6 +9,7 @@
 #include "base/buffer.h"
 #include "base/error.h"
 #include "base/time/clock.h"
+#include "stores/kubernetes/client/document.h"
 #include "stores/kubernetes/client/rights.h"
 #include "stores/kubernetes/lease/object.h"
 #include "stores/shared/json.h"
@@ -20,11 +21,6 @@ enum { FORBIDDEN = 403, NOT_FOUND = 404, CONFLICT = 409, GONE = 410, TOO_LARGE =
 static bool succeeded(const hf__kube_reply *reply)
 {
     return reply->code / 100 == 2;
-}
-
-static int out_of_memory(hf_error *err)
-{
-    return hf__fail(err, HF_EEXHAUSTED, "out of memory for a Lease");
 }
 
 /* The client has left the server's own words in *err. A refusal for which there is no advice may pass. */
@@ -120,7 +116,7 @@ int hf__lease_put(hf__kube_client *client, const hf__record *record, const hf__m
     int              status;
 
     if (lease == NULL)
-        return out_of_memory(err);
+        return hf__kube_no_memory(err);
     hf__lease_name(lease_name, record->name);
     request.query = "fieldManager=holdfast";
     request.body = lease;
@@ -147,7 +143,7 @@ int hf__lease_delete(hf__kube_client *client, const hf__record *record, int64_t 
     const char      *lease_name = json_string_value(hf__json_get(metadata, "name"));
     hf__kube_request request = {"DELETE", lease_name, NULL, options, deadline_us, .purpose = HF__KUBE_SWEEP};
     hf__kube_reply   reply;
-    int              status = options != NULL ? HF_OK : out_of_memory(err);
+    int              status = options != NULL ? HF_OK : hf__kube_no_memory(err);
 
     if (status == HF_OK)
         status = call(client, &request, &reply, err);
@@ -232,7 +228,7 @@ static int list_pages(listing *l, const char *selector)
         hf__kube_reply reply;
         const char    *token;
 
-        status = query.failed ? out_of_memory(l->err) : fetch(l, NULL, query.bytes, &reply);
+        status = query.failed ? hf__kube_no_memory(l->err) : fetch(l, NULL, query.bytes, &reply);
         if (status != HF_OK)
             break;
         status = read_page(l, &reply);

@@ -20,7 +20,6 @@
 #include "base/os/socket_io.h"
 #include "base/time/clock.h"
 #include "stores/redis/net/addresses.h"
-#include "stores/redis/net/handshake.h"
 #include "stores/redis/protocol/reader.h"
 #include "stores/shared/transport/socket.h"
 #include "stores/shared/transport/stream.h"

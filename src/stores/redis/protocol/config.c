@@ -10,6 +10,7 @@
 
 #include "base/error.h"
 #include "base/url/ignored_options.h"
+#include "base/url/url.h"
 
 #define PORT "6379"
 #define SENTINEL_PORT "26379"
@@ -46,15 +47,10 @@ static const hf__url_option options[] = {
     {NULL},
 };
 
-static int no_memory(hf_error *err)
-{
-    return hf__fail(err, HF_EEXHAUSTED, "out of memory for a redis URL");
-}
-
 static int copy(char **to, const char *from, hf_error *err)
 {
     *to = strdup(from);
-    return *to != NULL ? HF_OK : no_memory(err);
+    return *to != NULL ? HF_OK : hf__url_no_memory(err);
 }
 
 /* An empty value is usually a variable that was not set, or a password that `holdfast run` has removed. */
@@ -235,7 +231,7 @@ static int read_options(hf__redis_config *config, const hf_url *url, hf_error *e
 
     if (has_sentinels(url)) {
         if ((config->sentinels = calloc(1, sizeof *config->sentinels)) == NULL)
-            return no_memory(err);
+            return hf__url_no_memory(err);
         config->sentinels->is_sentinel = true;
         groups[4] = (hf__option_group){hf__login_options, &config->sentinels->login, "sentinel"};
         groups[5] = (hf__option_group){hf__tls_options, &config->sentinels->tls, "sentinel"};

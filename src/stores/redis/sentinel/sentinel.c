@@ -9,9 +9,6 @@
 
 #include <poll.h>
 #include <stdatomic.h>
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,13 +19,10 @@
 #include "base/threads/thread.h"
 #include "base/time/clock.h"
 #include "stores/redis/net/connection.h"
-#include "stores/redis/net/endpoint.h"
 #include "stores/redis/net/reconnect.h"
 #include "stores/redis/protocol/reason.h"
 #include "stores/redis/protocol/reply.h"
 #include "stores/redis/protocol/resp.h"
-#include "stores/redis/sentinel/vote.h"
-#include "stores/shared/transport/event_loop.h"
 
 #define HF__SENTINEL_AWAITS 12
 

@@ -12,10 +12,7 @@
 
 #include "base/error.h"
 #include "base/time/clock.h"
-#include "stores/redlock/quorum/cookie.h"
-#include "stores/redlock/quorum/quorum_request.h"
 #include "stores/redlock/quorum/servers.h"
-#include "stores/redlock/quorum/votes.h"
 
 static void round_free(hf__quorum_request *quorum)
 {

@@ -27,11 +27,6 @@ int hf__redlock_options_read(hf__redlock_options *options, const hf_url *url, hf
     return hf__url_options_read(url, groups, err);
 }
 
-static int no_memory(hf_error *err)
-{
-    return hf__fail(err, HF_EEXHAUSTED, "out of memory for a redlock URL");
-}
-
 static bool has_option(const hf_url *url, size_t count, const hf__url_option *table)
 {
     for (size_t i = 0; i < count; i++)
@@ -103,7 +98,7 @@ static int parse_host(hf__urls *urls, const hf_url *parent, const char *host, hf
         copy(&one->password, parent->password) && copy(&one->host, host) && copy(&one->path, parent->path) &&
         inherit_options(one, parent))
         return HF_OK;
-    return no_memory(err);
+    return hf__url_no_memory(err);
 }
 
 static int parse_server(hf__urls *urls, const hf_url *parent, const char *text, hf_error *err)
@@ -122,13 +117,13 @@ static int parse_server(hf__urls *urls, const hf_url *parent, const char *text, 
                         one->scheme);
     if (one->host != NULL && strchr(one->host, ',') != NULL)
         return hf__fail(err, HF_EINVALID, "an option \"server\" of the redlock URL must name only one host");
-    return inherit_options(one, parent) ? HF_OK : no_memory(err);
+    return inherit_options(one, parent) ? HF_OK : hf__url_no_memory(err);
 }
 
 static int parse_all(hf__urls *urls, const hf_url *parent, hf_error *err)
 {
     char *hosts = strdup(parent->host != NULL ? parent->host : ""), *rest = hosts, *one;
-    int   status = hosts != NULL ? HF_OK : no_memory(err);
+    int   status = hosts != NULL ? HF_OK : hf__url_no_memory(err);
 
     while (status == HF_OK && parent->host != NULL && (one = strsep(&rest, ",")) != NULL)
         status = urls->count < HF__REDLOCK_SERVERS_MAX ? parse_host(urls, parent, one, err) : HF_EUNSUPPORTED;

@@ -8,8 +8,6 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include <holdfast/store.h>
-
 #include "base/error.h"
 #include "base/id.h"
 #include "base/name.h"

@@ -3,7 +3,6 @@
 #include "stores/shared/transport/event_loop.h"
 
 #include <errno.h>
-#include <poll.h>
 #include <pthread.h>
 #include <stdlib.h>
 

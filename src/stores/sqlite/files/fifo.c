@@ -11,7 +11,6 @@
 #include <unistd.h>
 
 #include "base/error.h"
-#include "base/id.h"
 #include "base/os/thread.h"
 #include "base/time/clock.h"
 

@@ -8,12 +8,10 @@
 #include "base/array.h"
 #include "base/id.h"
 #include "stores/shared/queue_rule.h"
-#include "stores/zookeeper/protocol/node_data.h"
 #include "stores/zookeeper/protocol/path.h"
 #include "stores/zookeeper/protocol/queue.h"
 #include "stores/zookeeper/session/call.h"
 #include "stores/zookeeper/session/claim.h"
-#include "stores/zookeeper/session/operation.h"
 
 #define BATCH_MAX 128 /* calls in one batch */
 

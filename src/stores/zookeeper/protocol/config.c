@@ -11,7 +11,6 @@
 #include "base/error.h"
 #include "stores/zookeeper/protocol/mark_data.h"
 #include "stores/zookeeper/protocol/path.h"
-#include "stores/zookeeper/protocol/queue.h"
 
 #define DEFAULT_PORT "2181"
 #define DEFAULT_SESSION_MIN_MS 4000 /* the minimum of a server with default settings */

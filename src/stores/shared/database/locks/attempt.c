@@ -21,10 +21,8 @@
 #include "stores/shared/database/locks/marks.h"
 #include "stores/shared/database/locks/notify.h"
 #include "stores/shared/database/locks/poller.h"
-#include "stores/shared/database/locks/queue.h"
 #include "stores/shared/database/locks/release.h"
 #include "stores/shared/database/locks/uncontended.h"
-#include "stores/shared/sql/mark.h"
 
 #define ROUNDS_MAX 8
 #define RESERVED_TRIPS 4 /* to read the queue, delete expired claims, notify, and join again */

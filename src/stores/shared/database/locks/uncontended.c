@@ -24,7 +24,6 @@
 #include "stores/shared/database/client/cookie.h"
 #include "stores/shared/database/client/round_trip.h"
 #include "stores/shared/database/driver/statements.h"
-#include "stores/shared/database/locks/notify.h"
 #include "stores/shared/note.h"
 
 #define UNKNOWN 0     /* the name may have no row yet */
