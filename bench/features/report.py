@@ -59,7 +59,7 @@ def speeds(row: Sequence[Cell | None]) -> str:
 
 
 def count(requests: float) -> str:
-    return f"{round(requests, 1):g}"
+    return f"{round(requests, 1 if requests >= 1 else 2):g}"
 
 
 def print_table(caption: str, head: list[str], rows: Iterable[list[str]], labels: int) -> None:
@@ -93,9 +93,10 @@ def print_cells(results: Results, before: Results | None) -> None:
 
 
 def print_gaps(results: Results) -> None:
-    """Of each feature on each store, it shows the language that loses most."""
+    """Of each feature on each store, it shows the language that loses most. The command gets one row for a store."""
     behind = [cell for cell in results.cells.values() if cell.distance == "1ms" and 0 < cell.peer_ms < cell.ms]
-    worst = {cell[:2]: cell for cell in sorted(behind, key=lambda cell: cell.ms - cell.peer_ms)}
+    behind.sort(key=lambda cell: cell.ms - cell.peer_ms)
+    worst = {(cell.store, "" if cell.language == "command" else cell.feature): cell for cell in behind}
     rows = [
         [*cell[:3], cell.peer, figure(cell.ms), figure(cell.peer_ms), count(cell.requests), count(cell.peer_requests)]
         for cell in sorted(worst.values(), key=lambda cell: cell.peer_ms - cell.ms)[:20]
