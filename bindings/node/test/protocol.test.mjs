@@ -162,6 +162,16 @@ test('an unattended grant that is not kept is released', async (t) => {
   await refused;
 });
 
+test('an unattended grant past its promise is lost unless the store confirms the release', async (t) => {
+  const script = await connectedScript(t);
+  const locked = script.store.lock('a', { lease: HOUR, unattended: true });
+  await script.answer('mutex', GRANT);
+  await script.answer('keep', { ...GRANT, valid: 1 });
+  const released = assert.rejects((await locked).release(), { code: 'HF_LOST' });
+  await script.answer('release', { status: 'HF_EUNREACHABLE' });
+  await released;
+});
+
 test('pings go on, and their replies decide how long a grant lasts', async (t) => {
   const script = await connectedScript(t);
   const { grant, id } = await script.grant({ margin: 20 });
