@@ -196,7 +196,7 @@ typedef struct hf_lock_in_options {
  * transaction may lock a name again. With HF_FOREVER, the wait lasts 10 s. `options` may be NULL.
  *
  * Inside a work, pass hf_tx_db(tx) or the work's connection. If the call fails, so does that work. That takes one
- * round trip. In your own transaction, a call with options->work takes two on MySQL, and four on PostgreSQL.
+ * round trip. In your own transaction, a call with options->work takes two.
  *
  * A protected table on MySQL accepts writes only while options->work runs.
  *
