@@ -119,9 +119,10 @@ def _positional(function: Callable[..., Any]) -> list[Parameter]:
 
 def refuse_template(function: Callable[..., Any], *texts: object) -> None:
     """Raise if a literal has a parameter's name in braces, or another placeholder."""
-    parameters = _named_parameters(function)
-    for text in texts if parameters else ():
+    for text in texts:
         if not isinstance(text, str) or text == "{}":  # a request may be JSON
+            continue
+        if not (("{" in text or "%" in text) and (parameters := _named_parameters(function))):
             continue
         fields = [field for field in dict.fromkeys(re.findall(r"\{(\w+)[^{}]*\}", text)) if field in parameters]
         if fields or re.search(r"\{0?\}|%(\(\w+\))?[sd]\b", text):
