@@ -29,6 +29,7 @@ from table import FEATURES, LANGUAGES, STORES, Feature, Task
 
 HERE = Path(__file__).resolve().parent
 CROWD_FACTOR = 4  # a round of the crowd is that much longer, since its callers take time to start and to end
+FILL_STEP = 100  # a store is filled in steps, so that each ends within a driver's time limit on a busy machine
 JVM_FACTOR = 20  # the first warm-up of an operation in Java is that much longer
 
 Sample = tuple[float, float]  # the milliseconds and the requests of one call
@@ -177,7 +178,8 @@ class Run:
         if fills := sorted({feature.fill for feature in features} - {0}):
             with places.started(store, False, *server) as near, self.opened("c", "filler", near) as filler:
                 for fill in fills:
-                    filler.repeat(Task("fill", fill), 0)
+                    for step in range(FILL_STEP, fill + 1, FILL_STEP):
+                        filler.repeat(Task("fill", step), 0)
                     yield from self.cells_at(near, store, [feature for feature in features if feature.fill == fill])
 
 
