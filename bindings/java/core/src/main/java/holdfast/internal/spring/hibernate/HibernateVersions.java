@@ -43,8 +43,8 @@ record HibernateVersions(SessionImplementor session, Refresh refresh) {
     /** For an entity with an unsaved change that a rival's change collides with. */
     RuntimeException refuseChange(HibernateEntity entity) {
         if (protects(entity) || protectsByValues(entity)) return refuse(entity);
-        String text = entity + " was changed before the guard, from values that are stale by now";
-        return HoldfastException.of("HF_RETRY", text + SqlErrors.REPEAT + " with the guard first");
+        String text = entity + " was changed before the lock, from values that are stale by now";
+        return HoldfastException.of("HF_RETRY", text + SqlErrors.REPEAT + " with the lock first");
     }
 
     /**
