@@ -4,7 +4,7 @@
 # Each store is built where its client library is there; scripts/packages/build.txt lists the packages.
 # Inside another project (add_subdirectory, FetchContent) only the library is built, and nothing is installed.
 cmake_minimum_required(VERSION 3.22)
-project(holdfast VERSION 0.9.0 DESCRIPTION "Locks that hold across machines" LANGUAGES C)
+project(holdfast VERSION 0.10.0 DESCRIPTION "Locks that hold across machines" LANGUAGES C)
 string(COMPARE EQUAL "${CMAKE_SYSTEM_NAME}" Linux LINUX) # CMake sets it only from 3.25 on
 
 # On other systems than Linux, the default is what compiles there: the library with two of its stores, and `serve`.
