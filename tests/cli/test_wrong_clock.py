@@ -71,3 +71,11 @@ if os.environ.get("HF_STORE"):  # SQLite has no clock of its own
         assert box.code("once", *HOURLY, box.name, "true") == 0
         seen = job_of(box, env=box.with_clock(skew))
         assert (seen["due_ms"] - skew * 1000, seen["missed"], seen["skew_ms"]) == (job_of(box)["due_ms"], False, 0)
+
+
+def test_a_clock_that_is_ahead_does_not_remove_the_fifo_of_a_starting_client(sandbox):
+    assert sandbox.code("run", "name", "true") == 0
+    unfinished = sandbox.path("locks.db-clients/new-" + "0" * 32)
+    os.mkfifo(unfinished)
+    assert sandbox.code("run", "name", "true", env=sandbox.with_clock(DAY)) == 0
+    assert os.path.exists(unfinished)

@@ -12,7 +12,6 @@
 
 #include "base/error.h"
 #include "base/os/thread.h"
-#include "base/time/clock.h"
 
 #define TEMP_PREFIX "new-"
 #define TEMP_MAX_AGE_S 60
@@ -220,12 +219,14 @@ hf__liveness_state hf__fifos_wake(hf__fifos *fifos, const hf__liveness *liveness
     return alive;
 }
 
+/* The age counts up to the folder's last change. This process's clock may differ from that of the files, as under
+ * faketime. */
 static void remove_stale_temp(const hf__fifos *fifos, const char *name)
 {
-    struct stat st;
+    struct stat st, folder;
 
-    if (fstatat(fifos->dir_fd, name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
-        st.st_ctime + TEMP_MAX_AGE_S < hf__wall_us() / HF_US_PER_S)
+    if (fstatat(fifos->dir_fd, name, &st, AT_SYMLINK_NOFOLLOW) == 0 && fstat(fifos->dir_fd, &folder) == 0 &&
+        st.st_ctime + TEMP_MAX_AGE_S < folder.st_ctime)
         unlinkat(fifos->dir_fd, name, 0);
 }
 
