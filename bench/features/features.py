@@ -173,7 +173,8 @@ class Run:
         features = [feature for feature in options.features if store in feature.stores]
         server = (options.build, options.measured / "cli/holdfast", options.folder)
         if plain := [feature for feature in features if not feature.fill]:
-            with places.started(store, any(feature.task.rows for feature in plain), *server) as near:
+            with_database = store != "redis" or any(feature.task.rows for feature in plain)
+            with places.started(store, with_database, *server) as near:
                 yield from self.cells_at(near, store, plain)
         if fills := sorted({feature.fill for feature in features} - {0}):
             with places.started(store, False, *server) as near, self.opened("c", "filler", near) as filler:
