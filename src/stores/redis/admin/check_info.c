@@ -51,6 +51,8 @@ static void report_eviction(hf__check *check, const char *info)
                    "%s: when memory is short, the server evicts held locks and marks (%" PRId64
                    " keys so far); set maxmemory-policy noeviction, or give locks a server of their own",
                    policy, evicted);
+    else if (strcmp(policy, "noeviction") == 0)
+        hf__report(check->findings, HF_FINE, "eviction", "noeviction: the server never evicts a lock");
 }
 
 static void report_memory(hf__check *check, const char *info)
