@@ -73,10 +73,7 @@ static int list(struct call *call, hf_error *err)
     struct admin_call *admin = (struct admin_call *)call;
     int                status = hf_list(call->agent->client, admin->name, add_entry, admin, err);
 
-    if (!admin->lacks_memory)
-        return status;
-    *err = agent_exhausted;
-    return err->status;
+    return admin->lacks_memory ? agent_fail_exhausted(err) : status;
 }
 
 static void describe_holder(struct output *output, const hf_entry *entry)

@@ -30,6 +30,9 @@ struct agent {
 /* The failure of a request for which there is no memory or no thread. */
 extern const hf_error agent_exhausted;
 
+/* Fills in that failure, and returns its status. */
+int agent_fail_exhausted(hf_error *err);
+
 int64_t agent_now_us(void);
 
 /* Makes the loop run once more. It needs no mutex. */

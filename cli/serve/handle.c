@@ -10,6 +10,7 @@
 
 #include "base/hex.h"
 #include "common/full_result.h"
+#include "serve/agent.h"
 #include "serve/host.h"
 
 #define DAY_MS INT64_C(86400000)
@@ -53,12 +54,6 @@ bool handle_has_name(const struct handle *handle, const char *name)
     return false;
 }
 
-static int fail_memory(hf_error *err)
-{
-    *err = (hf_error){.status = HF_EEXHAUSTED, .text = "the agent is out of memory"};
-    return err->status;
-}
-
 /* A name that is given twice would wait for itself. */
 static int open_members(struct handle *handle, hf_client *client, const struct serve_request *request, hf_error *err)
 {
@@ -66,14 +61,14 @@ static int open_members(struct handle *handle, hf_client *client, const struct s
     int     status = HF_OK;
 
     if (json_array_size(request->names) > 1 && (seen = json_object()) == NULL)
-        return fail_memory(err);
+        return agent_fail_exhausted(err);
     for (size_t i = 0; i < json_array_size(request->names) && status == HF_OK; i++) {
         const char *name = json_string_value(json_array_get(request->names, i));
         if (json_object_get(seen, name) != NULL)
             continue;
         status = open_member(&handle->members[handle->count++], client, name, request, err);
         if (status == HF_OK && seen != NULL && json_object_set_new_nocheck(seen, name, json_null()) != 0)
-            status = fail_memory(err);
+            status = agent_fail_exhausted(err);
     }
     json_decref(seen);
     return status;
@@ -84,7 +79,7 @@ int handle_open(struct handle *handle, hf_client *client, const struct serve_req
     *handle = (struct handle){.members = calloc(json_array_size(request->names), sizeof(hf_lock *)),
                               .keep_ms = request->once.keep_ms};
     if (handle->members == NULL)
-        return fail_memory(err);
+        return agent_fail_exhausted(err);
     if (open_members(handle, client, request, err) != HF_OK)
         return err->status;
     if (handle->count > 1)

@@ -341,12 +341,6 @@ static void end_depositor(depositor *d)
     hf_free(d->lock);
 }
 
-static void store_status(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
-{
-    (void)lock, (void)grant, (void)err;
-    *(int *)arg = status;
-}
-
 /* Acquires and releases it with a blocking call, and then in an event loop. */
 static int take_in_both_ways(hf_client *client, hf_lock *all)
 {

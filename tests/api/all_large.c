@@ -34,12 +34,6 @@ static void free_set(large_set *set)
     must_close(set->client);
 }
 
-static void store_status(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
-{
-    (void)lock, (void)grant, (void)err;
-    *(int *)arg = status;
-}
-
 static int acquire_started(large_set *set, int64_t wait_ms)
 {
     int status = PENDING;

@@ -119,6 +119,9 @@ int  probe_tokens(hf_client *client, hf_error *err);
 
 hf_lock *must_once(hf_client *client, const char *name, const hf_once_options *once, const hf_options *options);
 
+/* The callback of a started acquire. `arg` is an int. */
+void store_status(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg);
+
 /* The calls of a lost callback. */
 typedef struct loss_record {
     int       calls; /* atomic */

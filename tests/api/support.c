@@ -91,6 +91,12 @@ hf_lock *must_once(hf_client *client, const char *name, const hf_once_options *o
     return lock;
 }
 
+void store_status(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
+{
+    (void)lock, (void)grant, (void)err;
+    *(int *)arg = status;
+}
+
 void record_loss(hf_lock *lock, void *arg)
 {
     loss_record *record = arg;
