@@ -40,7 +40,7 @@ def transactions(db, url, name, kind):
         return lambda: locked(db, url, name)
     if kind == "none":
         return lambda: unguarded(db)
-    assert not hasattr(holdfast, "lock_in"), "this is not the release's package"
+    assert holdfast.__version__ == "0.9.0", "this is not the release's package"
     store = holdfast.Store(kind, server_timeout=10)
     return lambda: store.lock(name).transaction(db)
 

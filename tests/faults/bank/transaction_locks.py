@@ -3,7 +3,6 @@
 No deposit may be lost, and each call of those others must finish."""
 
 import os
-import shutil
 import signal
 import socket
 import subprocess
@@ -17,7 +16,6 @@ import psycopg
 import pymysql
 
 import harness
-import holdfast
 from deaths import TAKE_OVER, prepared_server
 from depositor import deposit, locked, open_database
 from machine import lose_power
@@ -69,11 +67,9 @@ def seconds_blocked(stack, fault, db, url, name):
 
 
 def released_environment(folder):
-    """The release's Python code, over today's native module."""
-    source = subprocess.check_output([HERE.parents[1] / "compat/released/build-release", RELEASE], text=True).strip()
-    todays_code = shutil.ignore_patterns("*.py", "__pycache__")
-    shutil.copytree(Path(holdfast.__file__).parents[1], folder, ignore=todays_code, dirs_exist_ok=True)
-    shutil.copytree(Path(source, "bindings/python/src"), folder, dirs_exist_ok=True)
+    scripts = HERE.parents[1] / "compat/released"
+    source = subprocess.check_output([scripts / "build-release", RELEASE], text=True).strip()
+    subprocess.run([scripts / "unpack-wheel", source, folder], check=True)
     return os.environ | {"PYTHONPATH": folder}
 
 
