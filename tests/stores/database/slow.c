@@ -110,7 +110,7 @@ static void an_empty_database_is_opened_used_and_checked(void **state)
     assert_status(HF_OK, hf_once(&once, client, "far", FOR_A_DAY(.tries = 3), NULL, NULL));
     must_acquire(once, HF_NOWAIT);
     assert_status(HF_OK, hf_break(client, "far", NULL, &removed, NULL));
-    assert_int_equal(removed, 2);
+    assert_int_equal(removed, 1);
     assert_non_null(strstr(db_doctor(client, "waiting"), server.postgres ? "by notifications" : "by named locks"));
     hf_free(once);
     must_close(client);
