@@ -38,10 +38,11 @@ static bool is_permanent(const char *state)
     return state[0] == '\0';
 }
 
-/* libpq's own errors have no SQLSTATE. Returns NULL if the message is not about TLS. */
-static const char *tls_advice(const char *message)
+/* libpq's own errors have no SQLSTATE. Returns NULL if the message is about neither TLS nor a password. */
+static const char *login_advice(const char *message)
 {
     static const char *const known[][2] = {
+        {"no password supplied", "give it in the URL, by password-file=, or in $PGPASSWORD"},
         {"private key", "cert= and sslcert= name the client's certificate, which needs key=; name a CA by ca="},
         {"certificate verify failed", "set ca= to the file with the server's CA certificate"},
         {"root certificate file", "set ca= to the file with the server's CA certificate"},
@@ -64,8 +65,8 @@ static bool lacks_resources(const char *state)
 
 static const char *advice(hf__error_class error_class, const char *state, const char *message)
 {
-    if (error_class == HF__ERROR_REFUSED && state[0] == '\0' && tls_advice(message) != NULL)
-        return tls_advice(message);
+    if (error_class == HF__ERROR_REFUSED && state[0] == '\0' && login_advice(message) != NULL)
+        return login_advice(message);
     switch (error_class) {
     case HF__ERROR_RETRY:
         return "another transaction has locked the row";
@@ -117,11 +118,12 @@ static void find_state(const char *line, size_t len, char state[6])
         }
 }
 
-/* Whether the error is about a certificate, a key, missing TLS support or a TLS alert. These are refusals without an
- * SQLSTATE. A connection that breaks during the handshake is not one of them. */
-static bool is_about_tls(const char *line, size_t len)
+/* Whether the error is about a certificate, a key, missing TLS support, a TLS alert or a missing password. These are
+ * refusals without an SQLSTATE. A connection that breaks during the handshake is not one of them. */
+static bool is_libpq_refusal(const char *line, size_t len)
 {
-    static const char *const words[] = {"certificate", "private key", "SSL was required", " alert "};
+    static const char *const words[] = {"certificate", "private key", "SSL was required", " alert ",
+                                        "no password supplied"};
 
     for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
         if (memmem(line, len, words[i], strlen(words[i])) != NULL)
@@ -176,9 +178,9 @@ int hf__pg_not_connected(const hf__pg_conn *conn, hf_error *err)
             find_state(line, len, state);
             translate_pooler(line, len, state);
             may_pass = may_pass || !is_permanent(state);
-            error_class = state[0] != '\0'          ? hf__pg_classify(state)
-                          : is_about_tls(line, len) ? HF__ERROR_REFUSED
-                                                    : HF__ERROR_LOST;
+            error_class = state[0] != '\0'              ? hf__pg_classify(state)
+                          : is_libpq_refusal(line, len) ? HF__ERROR_REFUSED
+                                                        : HF__ERROR_LOST;
         }
         line += len + (line[len] == '\n');
     }

@@ -432,8 +432,20 @@ static void invisible_characters_in_a_password_file_are_reported(void **state)
         assert_status_err(HF_EREFUSED, hf_open(&client, password_url(), DB_OPTIONS(), &err), &err);
         assert_non_null(strstr(err.text, flaws[i][2]));
     }
-    password_write("\xef\xbb\xbf", "second", "\r\n");
+    password_write(server.postgres ? "" : "\xef\xbb\xbf", "second", "\r\n"); /* libpq reads its passfile itself */
     db_must_work(password_url(), "password");
+}
+
+static void a_missing_password_is_refused(void **state)
+{
+    hf_client *client;
+    hf_error   err;
+
+    (void)state;
+    password_set("unknown");
+    const char *url = db_url("changing", server.postgres ? "postgres" : "locks", "");
+    assert_status_err(HF_EREFUSED, hf_open(&client, url, DB_OPTIONS(), &err), &err);
+    assert_non_null(strstr(err.text, server.postgres ? "password-file=" : "password"));
 }
 
 /* As from a shell: password_file=/dev/fd/63. A pipe gives its password once, and the client connects more than once. */
@@ -477,6 +489,7 @@ static int run_cases(void)
         cmocka_unit_test(a_child_of_a_fork_looks_names_up),
         cmocka_unit_test(a_changed_password_ends_no_lock),
         cmocka_unit_test(invisible_characters_in_a_password_file_are_reported),
+        cmocka_unit_test(a_missing_password_is_refused),
         cmocka_unit_test(a_password_can_come_from_a_pipe),
     };
 

@@ -91,7 +91,7 @@ static void keys_end_at_their_recorded_time(void **state)
     assert_status(HF_OK, hf_list_marks(client, NULL, count_mark, &marks, NULL));
     assert_int_equal(marks, 0);
     assert_status(HF_LOST, hf_attach(&attached, client, token, NULL, NULL));
-    must_acquire(once_of(client, 0), HF_NOWAIT);
+    must_acquire(once_of(client, HOUR_MS), HF_NOWAIT);
     must_acquire(mutex_of(client, "token"), HF_NOWAIT);
     must_acquire(mutex_of(client, "kept"), HF_NOWAIT);
 }
@@ -107,7 +107,7 @@ static void wrong_clocks_neither_shorten_nor_extend_a_key(void **state)
     restart_after(5000);
     skew_ms = 2 * HOUR_MS;
     hf_client *client = open_folder("skewed");
-    assert_status(HF_DONE, hf_acquire(once_of(client, 0), HF_NOWAIT, NULL, NULL));
+    assert_status(HF_DONE, hf_acquire(once_of(client, HOUR_MS), HF_NOWAIT, NULL, NULL));
     assert_status(HF_BUSY, hf_acquire(mutex_of(client, "token"), HF_NOWAIT, NULL, NULL));
     assert_status(HF_BUSY, hf_acquire(mutex_of(client, "kept"), HF_NOWAIT, NULL, NULL));
     assert_status(HF_OK, hf_attach(&attached, client, token, NULL, NULL));
