@@ -22,10 +22,15 @@ def open_database(url):
     return db
 
 
+def tries(url):
+    """On MySQL, a waiter looks for a silent holder only when its wait has ended, and may then have to call again."""
+    return 6 if url.startswith("mysql") else 1
+
+
 @contextmanager
 def locked(db, url, name):
     with unguarded(db):
-        holdfast.lock_in(db, name, within=BOUND, connect=lambda: connect(url))
+        holdfast.lock_in(db, name, within=BOUND / tries(url), connect=lambda: connect(url))
         yield
 
 
@@ -45,17 +50,22 @@ def transactions(db, url, name, kind):
     return lambda: store.lock(name).transaction(db)
 
 
+def try_deposit(transaction, db, name):
+    try:
+        with transaction():
+            deposit(db, name)
+    except holdfast.Busy:
+        return False
+    return True
+
+
 def main(url, name, kind):
     db, counts = open_database(url), Counter()
     transaction = transactions(db, url, name, kind)
     print("ready", flush=True)
     while not select.select([sys.stdin], [], [], 0.01)[0]:
-        try:
-            with transaction():
-                deposit(db, name)
-            counts["confirmed"] += 1
-        except holdfast.Busy:
-            counts["unfinished"] += 1
+        is_confirmed = any(try_deposit(transaction, db, name) for _ in range(tries(url)))
+        counts["confirmed" if is_confirmed else "unfinished"] += 1
     print(counts["confirmed"], counts["unfinished"])
 
 
