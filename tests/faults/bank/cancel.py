@@ -10,7 +10,7 @@ import sys
 import threading
 import time
 from collections import Counter
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator, Callable
 from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from contextlib import ExitStack, asynccontextmanager, closing, nullcontext
 from functools import partial
@@ -108,19 +108,27 @@ async def deposit(db: Any, number: int) -> None:
             await cursor.execute(update)
 
 
-async def release_at_once(db: AsyncSession, lock: holdfast.Lock, work: Callable[[], Awaitable[None]]) -> None:
-    """The control shields its commit, but a cancellation releases the lock without waiting for it."""
+async def release_at_once(db: AsyncSession, lock: holdfast.Lock, number: int, inside: threading.Event) -> None:
+    """The control shields its commit, but a cancellation releases the lock without waiting for it.
+
+    It writes first, because a write under the lock would keep the lock until the commit.
+    """
+    await deposit(db, number)
     commit = None
     try:
         async with lock:
-            await work()
+            inside.set()
             await asyncio.shield(commit := asyncio.create_task(db.commit()))
     finally:
         if commit:
             await asyncio.wait([commit])
 
 
-async def transact(form: str, db: Any, store: holdfast.Store, name: str, work: Callable[[], Awaitable[None]]) -> None:
+async def transact(form: str, db: Any, store: holdfast.Store, name: str, number: int, inside: threading.Event) -> None:
+    async def work() -> None:
+        inside.set()
+        await deposit(db, number)
+
     lock = store.lock(name, lease=LEASE)
     async with db if isinstance(db, AsyncSession) else nullcontext():
         if form.endswith("join"):
@@ -129,7 +137,7 @@ async def transact(form: str, db: Any, store: holdfast.Store, name: str, work: C
             await work()
             await db.commit()
         elif form == CONTROL:
-            await release_at_once(db, lock, work)
+            await release_at_once(db, lock, number, inside)
         else:
             async with (store.once(name, lease=LEASE) if form.endswith("once") else lock).transaction(db):
                 await work()
@@ -194,15 +202,11 @@ class Teller:
 
     async def trial(self, form: str, name: str, manner: str | None) -> Counter[str]:
         """The connection stays open until the rival has ended, so that closing it cures nothing."""
-
-        async def work() -> None:
-            inside.set()
-            await deposit(db, self.number)
-
         inside = threading.Event()
         async with opened(self.driver, self.url, form, self.slow) as db:
             rival = asyncio.get_running_loop().run_in_executor(self.thread, self.observe, form, name, inside)
-            began, task = time.monotonic(), asyncio.create_task(transact(form, db, self.store, name, work))
+            began = time.monotonic()
+            task = asyncio.create_task(transact(form, db, self.store, name, self.number, inside))
             counts = await self.cancel(task, manner) if manner else Counter()
             await asyncio.wait([task], timeout=PATIENCE)
             assert task.done(), f"{name} does not end"
