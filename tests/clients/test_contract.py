@@ -61,7 +61,8 @@ def without_a_rule(folder, file, old, new):
         return worker, HOLDFAST
     (folder / "serve/main.c").write_text(MAIN)
     sources = [*folder.glob("serve/*.c"), ROOT / "cli/common/companion.c", ROOT / "cli/common/full_result.c"]
-    subprocess.run(["cc", "-DAGENT_CLOCK=CLOCK_BOOTTIME", f"-I{ROOT}/cli", f"-I{ROOT}/include", *sources,
+    includes = [f"-I{ROOT / each}" for each in ("cli", "include", "src")]
+    subprocess.run(["cc", "-DAGENT_CLOCK=CLOCK_BOOTTIME", *includes, *sources,
                     f"-L{BUILD}/src", f"-Wl,-rpath,{BUILD}/src", "-lholdfast", "-ljansson", "-o", folder / "holdfast"],
                    check=True)
     return worker, folder / "holdfast"
