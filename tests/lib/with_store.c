@@ -59,7 +59,10 @@ static int run(const char *scheme, const char *address, const char *path)
     command_pid = program_start(command);
     signal(SIGTERM, forward_signal);
     signal(SIGINT, forward_signal);
-    return program_wait(command_pid);
+    int code = program_wait(command_pid);
+    if (code > 128)
+        fprintf(stderr, "with_store: the signal %d has ended %s\n", code - 128, command[0]);
+    return code;
 }
 
 static int with_database(const char *kind)
