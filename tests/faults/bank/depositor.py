@@ -62,9 +62,10 @@ def try_deposit(transaction, db, name):
 def main(url, name, kind):
     db, counts = open_database(url), Counter()
     transaction = transactions(db, url, name, kind)
+    calls = tries(url) if kind == "lock" else 1
     print("ready", flush=True)
     while not select.select([sys.stdin], [], [], 0.01)[0]:
-        is_confirmed = any(try_deposit(transaction, db, name) for _ in range(tries(url)))
+        is_confirmed = any(try_deposit(transaction, db, name) for _ in range(calls))
         counts["confirmed" if is_confirmed else "unfinished"] += 1
     print(counts["confirmed"], counts["unfinished"])
 
