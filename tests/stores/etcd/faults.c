@@ -195,15 +195,17 @@ static void a_late_write_does_not_undo_a_detach(void **state)
 }
 
 /* Loses the replies until the server has executed a request. Returns the status of the call. */
-static int with_lost_reply(void *(*call)(void *), hf_lock *lock, int holders)
+static int with_lost_reply(hf_client *client, void *(*call)(void *), hf_lock *lock, int holders)
 {
     hf_client *observer = open_direct();
     pthread_t  thread;
     void      *status;
 
-    proxy_add(front, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW});
+    must_list(client, hf_name(lock)); /* a client that has yet to connect again would lose its handshake instead */
+    int swallow = proxy_add(front, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_SWALLOW});
     assert_int_equal(pthread_create(&thread, NULL, call, lock), 0);
     WAIT_UNTIL(must_list(observer, hf_name(lock))->held == holders);
+    assert_true(proxy_await(front, swallow, 1, WAIT_MS));
     proxy_clear(front);
     proxy_drop(front, PROXY_RST);
     pthread_join(thread, &status);
@@ -231,14 +233,14 @@ static void lost_replies_change_no_outcome(void **state)
     hf_lock   *lock = mutex_of(client, "deaf");
 
     (void)state;
-    assert_status(HF_OK, with_lost_reply(call_acquire, lock, 1));
-    assert_status(HF_OK, with_lost_reply(call_release, lock, 0));
+    assert_status(HF_OK, with_lost_reply(client, call_acquire, lock, 1));
+    assert_status(HF_OK, with_lost_reply(client, call_release, lock, 0));
     assert_status(HF_OK, hf_once(&lock, client, "creates the lease of the marks", FOR_A_DAY(), NULL, NULL));
     must_acquire(owned(lock), HF_NOWAIT);
     assert_status(HF_OK, hf_complete(lock, "", 0, NULL));
     assert_status(HF_OK, hf_once(&lock, client, "deaf", FOR_A_DAY(), NULL, NULL));
     must_acquire(owned(lock), HF_NOWAIT);
-    assert_status(HF_OK, with_lost_reply(call_complete, lock, 0));
+    assert_status(HF_OK, with_lost_reply(client, call_complete, lock, 0));
 }
 
 /* Returns a rule whose hits are the requests that name a guard. */
