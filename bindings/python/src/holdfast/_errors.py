@@ -88,6 +88,7 @@ class OutdatedObject(TransactionError):
 
     With SQLAlchemy, the call that locks raises it if a row has a new version and `refresh` does not name its object, if
     a row is deleted, or if a value has changed both in the row and in the object. It is also a `StaleDataError` then.
+    A flush raises it if you have edited a collection or a mutable value that the lock had replaced.
     With Django, `save()` and `bulk_update()` raise it under a lock if they would undo a change of the row. That check
     costs one SELECT for each object from before the lock that `refresh` does not name.
 

@@ -14,7 +14,7 @@ from sqlalchemy.orm import Mapper, Session, selectinload
 from sqlalchemy.orm.attributes import set_committed_value
 from sqlalchemy.orm.interfaces import MANYTOONE
 
-from . import conflicts, filters, values
+from . import conflicts, filters, replaced, values
 from .conflicts import Differences, batches, refuse
 
 _DELETED = "has lost its row, which was deleted after the object was loaded"
@@ -100,6 +100,7 @@ def _load_columns(session: Any, found: Differences, named: Collection[Any]) -> N
             old[state] = [*old.get(state, ()), *(name for name in expired if not state.mapper.attrs[name].deferred)]
     for names, group in batches((tuple(names), state) for state, names in old.items() if names):
         for state in group:
+            replaced.watch_columns(state, names)
             session.expire(state.object, names)
         with filters.unloading(group):
             filters.query_of(session, group, names).all()
@@ -165,6 +166,8 @@ def _replace(state: Any, relationship: Any, value: Any, is_known: bool) -> None:
         refuse(state, conflicts.UNSAVED if is_known else _UNREPEATABLE, name)
     is_reordered = relationship.order_by and isinstance(value, list) and list(map(id, old)) != list(map(id, new))
     if not is_same or (is_reordered and is_known and not is_changed):
+        if relationship.uselist:
+            replaced.watch_collection(state, name, state.dict[name])
         set_committed_value(state.object, name, new if relationship.uselist else value)
 
 

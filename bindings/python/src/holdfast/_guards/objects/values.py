@@ -14,7 +14,7 @@ from sqlalchemy.orm.attributes import set_committed_value
 
 from ..._errors import TransactionError
 from ..support.values import CONSTANTS, are_equal, copy_of
-from . import filters
+from . import filters, replaced
 
 UNKNOWN = object()
 _COPIES = "_holdfast_copies"  # an attribute of an object's state
@@ -103,6 +103,7 @@ class _Saved:
         mapper, values, changed = state.mapper, state.dict, assigned(state)
         self._values = {name: values[name] for name in mapper.column_attrs.keys() if name in values}  # noqa: SIM118
         self._values.update({each.key: _plain(each, values[each.key]) for each in filters.relationships_in(state)})
+        self._collections = {each.key: values[each.key] for each in filters.relationships_in(state) if each.uselist}
         self._loaded = {name: state.attrs[name].history.non_added() for name in changed if name in self._values}
         self._contents = _copies_now(state, _mutable_columns(mapper))
         self._copies, self._filters = copies(state), filters.noted(state)
@@ -112,7 +113,8 @@ class _Saved:
 
     def restore(self, state: Any) -> None:
         for name, value in self._values.items():
-            if getattr(state.mapper.attrs[name], "uselist", False):
+            if name in self._collections:
+                replaced.watch_collection(state, name, self._collections[name])
                 set_committed_value(state.object, name, self._loaded.get(name, filters.members_of(value)))
             elif not self._is_edited(name):
                 for old in self._loaded.get(name, [value]):
