@@ -451,7 +451,7 @@ END
 -- stands for no result, which is stored as its tag.
 CREATE PROCEDURE IF NOT EXISTS holdfast_close(nonce LONGTEXT CHARACTER SET ascii, hex_key LONGTEXT CHARACTER SET ascii,
                                               hex_result LONGTEXT CHARACTER SET ascii)
-COMMENT 'revision 01'
+COMMENT 'revision 02'
 BEGIN
     DECLARE flags INT DEFAULT ASCII(@holdfast_scopes);
     DECLARE undoes BOOLEAN DEFAULT hex_result <=> '#holdfast-undo';
@@ -479,7 +479,10 @@ BEGIN
         ELSEIF (LENGTH(hex_result) > 0 AND LENGTH(UNHEX(hex_result)) * 2 = LENGTH(hex_result)) IS NOT TRUE THEN
             CALL holdfast_refuse('LK003', 'pass the result in hexadecimal, or - for none');
         END IF;
-        SET job = IF(flags & 64, CONCAT(_binary'#holdfast-sha256-', CONVERT(SHA2(UNHEX(hex_key), 256) USING ascii)), UNHEX(hex_key));
+        SET job = UNHEX(hex_key);
+        IF flags & 64 THEN -- in one expression with its digest, MySQL 9 would convert the key to ASCII
+            SET job = CONCAT(_ascii'#holdfast-sha256-', CONVERT(SHA2(job, 256) USING ascii));
+        END IF;
         UPDATE holdfast_done
         SET request = SUBSTR(request, 48), result = UNHEX(hex_result), expires_at = UTC_TIMESTAMP(3) + INTERVAL keep_ms * 1000 MICROSECOND
         WHERE name = job AND LEFT(request, 47) = prefix;
@@ -1133,9 +1136,9 @@ SELECT COALESCE(REGEXP_REPLACE(CAST(JSON_ARRAYAGG(IF(is_outdated, CONCAT('(', na
                                '[^<>(),a-z0-9_]', LEFT('-', 0)), '-')
 FROM (SELECT CONVERT(routine_name USING ascii) AS name,
              CONCAT(routine_comment, '.') < 'revision 01' AND SUBSTR(routine_name, 10) IN (
-                 'guard', 'close', 'undo', 'open', 'confirm', 'end', 'lock')
+                 'guard', 'undo', 'open', 'confirm', 'end', 'lock')
              OR CONCAT(routine_comment, '.') < 'revision 02' AND SUBSTR(routine_name, 10) IN (
-                 'check_schema', 'abort', 'take_over', 'end_silent', 'join', 'write_mark', 'begin', 'begin_work', 'prune') AS is_outdated
+                 'check_schema', 'abort', 'take_over', 'end_silent', 'join', 'write_mark', 'begin', 'begin_work', 'close', 'prune') AS is_outdated
       FROM information_schema.routines
       WHERE routine_schema = DATABASE() AND routine_type = 'PROCEDURE' AND LEFT(routine_name, 9) = 'holdfast_'
       UNION ALL

@@ -33,7 +33,7 @@ END
 -- stands for no result, which is stored as its tag.
 CREATE PROCEDURE IF NOT EXISTS holdfast_close(nonce LONGTEXT CHARACTER SET ascii, hex_key LONGTEXT CHARACTER SET ascii,
                                               hex_result LONGTEXT CHARACTER SET ascii)
-COMMENT 'revision 01'
+COMMENT 'revision 02'
 BEGIN
     DECLARE flags INT DEFAULT ASCII(@holdfast_scopes);
     DECLARE undoes BOOLEAN DEFAULT hex_result <=> '#holdfast-undo';
@@ -61,7 +61,10 @@ BEGIN
         ELSEIF (LENGTH(hex_result) > 0 AND LENGTH(UNHEX(hex_result)) * 2 = LENGTH(hex_result)) IS NOT TRUE THEN
             CALL holdfast_refuse('LK003', 'pass the result in hexadecimal, or - for none');
         END IF;
-        SET job = IF(flags & 64, CONCAT(_binary'#holdfast-sha256-', CONVERT(SHA2(UNHEX(hex_key), 256) USING ascii)), UNHEX(hex_key));
+        SET job = UNHEX(hex_key);
+        IF flags & 64 THEN -- in one expression with its digest, MySQL 9 would convert the key to ASCII
+            SET job = CONCAT(_ascii'#holdfast-sha256-', CONVERT(SHA2(job, 256) USING ascii));
+        END IF;
         UPDATE holdfast_done
         SET request = SUBSTR(request, 48), result = UNHEX(hex_result), expires_at = UTC_TIMESTAMP(3) + INTERVAL keep_ms * 1000 MICROSECOND
         WHERE name = job AND LEFT(request, 47) = prefix;
