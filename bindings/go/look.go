@@ -41,9 +41,13 @@ func (k look) run(ctx context.Context, server sender) (hasEnded bool, err error)
 }
 
 func (k look) warnOfFailure(ctx context.Context, err error) {
-	if err != nil && k.list != "" {
-		failedTakeOverLog.warn(ctx, "holdfast: take-over has failed: "+translate(err).Error(), namesAttr(k.names))
+	if err == nil || k.list == "" {
+		return
 	}
+	if _, hasRemedy := err.(*Error); !hasRemedy {
+		err = translate(err)
+	}
+	failedTakeOverLog.warn(ctx, "holdfast: take-over has failed: "+withoutCode(err).Error(), namesAttr(k.names))
 }
 
 // A queuedLook waits for a connection of a pool, as any other request does.
