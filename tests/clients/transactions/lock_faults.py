@@ -233,7 +233,8 @@ def count_requests(trial: Trial) -> None:
 
     worker = trial.bench.worker(0)
     without = fewest()
-    if (own := fewest(*locking(trial)) - without) > 2:
+    most = 3 if trial.bench.library == "druid" else 2  # its wall lets no savepoint share a request with the lock
+    if (own := fewest(*locking(trial)) - without) > most:
         raise Refused(f"the lock has cost {own} requests: {[bytes(trip[5:45]) for trip in worker.proxy.round_trips]}")
 
 

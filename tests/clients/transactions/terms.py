@@ -216,7 +216,9 @@ def cells_of(bench):
     cells, own = IN_BOTH_FORMS, IN_AN_OWN_TRANSACTION
     if bench.database.dialect == "mysql":  # PostgreSQL's drivers may send numbers in binary
         cells = cells | {"wait-arrives": wait_arrives}
-        own = own | {"one-limit": one_limit, "work-is-no-wait": work_is_no_wait}
+        own = own | {"one-limit": one_limit}
+        if bench.library != "druid":  # its wall refuses the work's SIGNAL
+            own["work-is-no-wait"] = work_is_no_wait
     yield from ((name, "transact", function) for name, function in (cells | own).items())
     if bench.language != "c":
         yield from ((f"joined-{name}", "joined", function) for name, function in cells.items())
