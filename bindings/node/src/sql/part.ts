@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 /** Runs a part of a transaction, so that its failure leaves the rest as it was, or else says that the rest is lost. */
 import { hasCode, HoldfastError } from '../error';
-import { isCut } from '../transaction/ended';
+import { findCut } from '../transaction/ended';
 import { messageOf, translateConflict } from './refusals';
 import type { Scope } from './scope';
 import type { Session } from './session';
@@ -41,7 +41,7 @@ export async function runPart<T>(session: Session, scope: Scope, finish: (earlie
     // Any other failure of the opening may mean that there never was a transaction.
     const hadTransaction = hasBegun || hasCode(error, 'HF_RETRY', 'HF_BUSY');
     if (undoing.status === 'fulfilled' || !hadTransaction) throw error;
-    if (isCut(undoing.reason)) throw cutOff(error);
+    if (findCut(undoing.reason)) throw cutOff(error);
     await seal(session);
     throw lost(error, hasBegun && session.dialect === 'mysql');
   }

@@ -24,7 +24,7 @@ import {
 } from './commit';
 import { inDoubt, isCertain } from './doubt';
 import { enclose, type Enclosing } from './enclosing';
-import { noteEnded, SHORTEST_SILENCE } from './ended';
+import { findCut, noteEnded, SHORTEST_SILENCE } from './ended';
 import { MysqlScope } from './mysql';
 import { Overlap } from './overlap';
 import type { Pipeline } from './pipeline';
@@ -121,7 +121,7 @@ export class Attempt {
   async #explainEnding(cause: unknown, seen: Ending | undefined): Promise<unknown> {
     const error = translateEnding(cause);
     if ((this.#isClosed || this.#pipeline?.hasSentCommit) && !isCertain(error)) {
-      return inDoubt(messageOf(cause), { cause });
+      return inDoubt(messageOf(findCut(cause) ?? cause), { cause });
     }
     if (!hasCode(error, 'HF_RETRY') || !this.#isClosed) return error;
     const ask = () => askServer(this.#scope as OuterScope, this.#session as Session, this.#transactor.transact);

@@ -21,9 +21,9 @@ function isLostConnection(error: Record<string, unknown>, isOfWork: boolean): bo
   return SERVER_CODES.test(codeOf(error) ?? '') || LIBRARY_CODES.test(code) || WORDS.test(messageOf(error));
 }
 
-/** For the error of one of Holdfast's own statements. */
-export function isCut(error: unknown): boolean {
-  return withCauses(error).some((each) => isLostConnection(each, false));
+/** Returns the loss of the connection that has failed one of Holdfast's own statements, or a commit. */
+export function findCut(error: unknown): object | undefined {
+  return withCauses(error).find((each) => isLostConnection(each, false));
 }
 
 /** Adds the note to the message of a lost connection, and to a wrapper's copy of it. Any of them may be frozen. */
