@@ -34,7 +34,8 @@ def add_marks(session, suffix, count, expires_at):
 
 
 def add_old_guards(session, count):
-    insert(session, "guards", "MD5(CONCAT(n)), '', " + ("1, 1" if IS_MYSQL else f"'{EXPIRED}'"), count)
+    values = "LEFT(SHA2(n, 256), 32), '', 1, 1" if IS_MYSQL else f"MD5(CONCAT(n)), '', '{EXPIRED}'"
+    insert(session, "guards", values, count)
 
 
 def use_many_names(session):
