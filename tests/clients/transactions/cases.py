@@ -153,6 +153,8 @@ def expectation(case, form, bench):
     """Returns the outcome that is due, or None."""
     if (bench.language, form) == ("c", "joined"):
         return None
+    if "sql=ROLLBACK" in case.words:
+        return bench.after_raw_rollback(form)
     prefix = f"{form} {bench.language}"
     keys = [f"{prefix} {bench.library}", f"{prefix} {bench.database.dialect}", prefix]
     return next((case.unless[key] for key in keys if key in case.unless), getattr(case, form))

@@ -81,7 +81,8 @@ def failure_is_undone(trial, step, code):
 def rollback_is_noticed(trial):
     worker = trial.bench.worker(0)
     for terms in [trial.lock], [trial.key]:
-        trial.expect(worker(*terms, *trial.increments, "sql=ROLLBACK"), "HF_ETRANSACTION", runs=1, effects=0)
+        outcome = worker(*terms, *trial.increments, "sql=ROLLBACK")
+        trial.expect(outcome, trial.bench.after_raw_rollback(trial.bench.form), runs=1, effects=0)
     trial.require_nothing_held()
 
 
@@ -159,7 +160,7 @@ def stale_in_a_period(trial, is_job):
 def failure_in_a_period(trial):
     worker, words = trial.bench.worker(0), [trial.lock, trial.key, "every=360d", *trial.increments]
     trial.expect(worker(*words, "fail"), "failed", runs=1, effects=0)
-    trial.expect(worker(*words, "sql=ROLLBACK"), "HF_ETRANSACTION", runs=1, effects=0)
+    trial.expect(worker(*words, "sql=ROLLBACK"), trial.bench.after_raw_rollback("transact"), runs=1, effects=0)
     trial.expect(worker(*words, "result=paid"), "ok paid", runs=1, effects=1)
     trial.expect(worker(*words, "result=again"), "ok paid", runs=0, effects=1)
     trial.require_nothing_held()

@@ -32,6 +32,11 @@ class Bench:
     def second_database(self):
         return Database(self.database.url, f"{self.database.name}_second")
 
+    def after_raw_rollback(self, form):
+        """The error of work that has sent ROLLBACK. For these libraries, MySQL closes the connection at that point."""
+        is_closed = self.library in ("prisma", "send") and self.database.dialect == "mysql" and form == "transact"
+        return "other" if is_closed else "HF_ETRANSACTION"
+
     def protect(self):
         for database in self.database, self.second_database:
             if not database.is_protected:
