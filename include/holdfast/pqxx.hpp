@@ -62,11 +62,11 @@ template <> class database<pqxx::connection>
         hf_error err{};
 
         hf_tx_status(tx, &err);
-        if (const char *note = std::strstr(err.text, "; if take-over"))
+        if (const char *note = std::strstr(err.text, "; take-over may have ended"))
             throw pqxx::broken_connection(message.substr(0, message.find('\n')) + note);
     }
 
-    // Also looks into the causes that std::throw_with_nested() has kept. Version 6 drops the code of a conflict.
+    // Also looks into the causes that std::throw_with_nested() has kept. Version 6 drops some of the codes.
     static std::string sqlstate_of(const std::exception &failure) // NOLINT(misc-no-recursion)
     {
         if (const auto *own = dynamic_cast<const error *>(&failure); own != nullptr && own->status() == HF_RETRY)
@@ -75,6 +75,8 @@ template <> class database<pqxx::connection>
             return "40P01";
         if (dynamic_cast<const pqxx::serialization_failure *>(&failure) != nullptr)
             return "40001";
+        if (dynamic_cast<const pqxx::insufficient_privilege *>(&failure) != nullptr)
+            return "42501";
         if (dynamic_cast<const pqxx::broken_connection *>(&failure) != nullptr)
             return "08006";
         if (dynamic_cast<const pqxx::in_doubt_error *>(&failure) != nullptr)
@@ -100,11 +102,14 @@ template <> class database<pqxx::connection>
         } else if (sql == "ROLLBACK") {
             transaction_.reset();
         } else {
-            const pqxx::result rows =
-                transaction_ ? transaction_->exec(sql) : pqxx::nontransaction(connection_).exec(sql);
-            if (!rows.empty())
-                hf_reply_value(reply, 0, rows[0][0].c_str(), rows[0][0].size());
+            report_value(reply, transaction_ ? transaction_->exec(sql) : pqxx::nontransaction(connection_).exec(sql));
         }
+    }
+
+    static void report_value(hf_reply *reply, const pqxx::result &rows)
+    {
+        if (!rows.empty())
+            hf_reply_value(reply, 0, rows[0][0].c_str(), rows[0][0].size());
     }
 
     template <class Send> static void report_errors(hf_reply *reply, Send send_statement) noexcept
@@ -128,7 +133,8 @@ template <> class database<pqxx::connection>
     static void execute_in(void *open, const char *sql, const hf_param * /*params*/, std::size_t /*count*/,
                            hf_reply *reply) noexcept
     {
-        report_errors(reply, [&] { static_cast<pqxx::dbtransaction *>(open)->exec(std::string(sql)); });
+        report_errors(reply,
+                      [&] { report_value(reply, static_cast<pqxx::dbtransaction *>(open)->exec(std::string(sql))); });
     }
 
     // If the transaction has ended, libpqxx refuses the next statement.

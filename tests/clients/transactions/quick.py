@@ -11,6 +11,7 @@ MAIN_ROWS = """
 SIDE_ROWS = """
     java/jpa/postgresql java/datasource/mariadb python/django/postgresql python/dbapi/mariadb
     node/pg/postgresql node/mysql2/mariadb go/pgx/postgresql c/libmariadb-scripts/mariadb c/sqlite3/sqlite
+    c/libpqxx/postgresql
 """.split()
 SIDE_CELLS = (r"terms:|faults:|cases: (done|inside|an?-.*mark)|features: (round|missing)|"
               r"mistakes: (swallowed-error|inner-roll)|"
