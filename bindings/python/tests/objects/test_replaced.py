@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: MIT
-"""A variable still holds a collection or a value of an object, which a lock has loaded again."""
+"""A lock loads the collections and mutable values of an object again, which a variable may still hold."""
 
 from dataclasses import dataclass
 
 import pytest
 from shop_models import shop_in
-from sqlalchemy import JSON, Column, ForeignKey, Integer
+from sqlalchemy import JSON, Column, ForeignKey, Integer, Text
 from sqlalchemy.ext.mutable import MutableComposite, MutableDict
-from sqlalchemy.orm import Session, composite, declarative_base, relationship
+from sqlalchemy.orm import Session, attribute_keyed_dict, composite, declarative_base, relationship
 from sqlalchemy.orm.attributes import flag_modified
 
 import holdfast
@@ -33,6 +33,12 @@ class Part(Base):
     box_id = Column(ForeignKey("shop_box.id"))
 
 
+class Label(Base):
+    __tablename__ = "shop_label"
+    id = Column(Integer, primary_key=True)
+    box_id, side = Column(ForeignKey("shop_box.id")), Column(Text)
+
+
 class Box(Base):
     __tablename__ = "shop_box"
     id = Column(Integer, primary_key=True)
@@ -40,6 +46,7 @@ class Box(Base):
     tags, notes = Column(MutableDict.as_mutable(JSON)), Column(JSON)
     size = composite(Size, width, height)
     parts = relationship(Part)
+    labels = relationship(Label, collection_class=attribute_keyed_dict("side"), cascade="all, delete-orphan")
 
 
 RIVALS = {
@@ -121,6 +128,27 @@ def test_an_edit_that_is_not_meant_to_be_saved_is_no_conflict(bank, db, name):
     reply["status"], box.count = "counted", 1
     db.commit()
     assert (box.notes, box.count) == ({"rival": 1}, 1)
+
+
+def test_a_dictionary_gets_the_new_keys_of_its_members(bank, db, name):
+    bank.outside("INSERT INTO shop_label VALUES(1, 1, 'top')")
+    box = db.get(Box, 1)
+    assert list(box.labels) == ["top"]
+    bank.outside("UPDATE shop_label SET side = 'left'")
+    holdfast.lock_in(db, name)
+    box.labels["top"] = Label(id=2, side="top")
+    db.commit()
+    assert sorted(box.labels) == ["left", "top"]
+
+
+def test_true_is_not_1_in_json(bank, db, name):
+    bank.outside("UPDATE shop_box SET tags = '{\"open\": [1]}'")
+    box = db.get(Box, 1)
+    bank.outside("UPDATE shop_box SET tags = '{\"open\": [true]}'")
+    holdfast.lock_in(db, name)
+    box.tags["mine"] = 1
+    db.commit()
+    assert box.tags["open"][0] is True
 
 
 @pytest.mark.filterwarnings("ignore:This collection has been invalidated")

@@ -158,14 +158,21 @@ def _loaded(state: Any, relationship: Any) -> list[Any]:
     return [each for each in state.attrs[relationship.key].history.non_added() if each is not None]
 
 
+def _has_new_key(old: Any, new: Any) -> bool:
+    """A member's key in a dictionary is one of its values, which a rival may have changed."""
+    keys = {id(member): key for key, member in new.items()}
+    return isinstance(old, dict) and any(keys.get(id(member), key) != key for key, member in old.items())
+
+
 def _replace(state: Any, relationship: Any, value: Any, is_known: bool) -> None:
     name, old = relationship.key, _loaded(state, relationship)
     new = filters.members_of(value) if relationship.uselist else [] if value is None else [value]
     is_same, is_changed = set(map(id, old)) == set(map(id, new)), name in values.assigned(state)
-    if not is_same and (is_changed or not is_known):
+    is_rekeyed = isinstance(value, dict) and _has_new_key(state.dict[name], value)
+    if (is_rekeyed and is_changed) or (not is_same and (is_changed or not is_known)):
         refuse(state, conflicts.UNSAVED if is_known else _UNREPEATABLE, name)
     is_reordered = relationship.order_by and isinstance(value, list) and list(map(id, old)) != list(map(id, new))
-    if not is_same or (is_reordered and is_known and not is_changed):
+    if not is_same or is_rekeyed or (is_reordered and is_known and not is_changed):
         if relationship.uselist:
             replaced.watch_collection(state, name, state.dict[name])
         set_committed_value(state.object, name, new if relationship.uselist else value)
