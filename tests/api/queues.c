@@ -107,7 +107,7 @@ static void waiters_get_in_after_a_break(void **state)
     must_acquire(lock, HF_NOWAIT);
     for (int i = 0; i < 3; i++)
         acquirer_start(&a[i], second, HF_FOREVER, 5);
-    must_wait_for_waiters(other, "after-break", 3);
+    must_reach(client, "after-break", 1, 3); /* so that the waiters' logins are not timed */
     int64_t from_us = now_us();
     assert_status(HF_OK, hf_break(client, "after-break", NULL, NULL, NULL));
     for (int i = 0; i < 3; i++) {
