@@ -144,3 +144,12 @@ def test_a_lazy_result_is_refused(local, name, lazy):
 def test_a_function_keeps_a_hash_tag_literal(local):
     migrate = local.once(lambda: "{tenant}:schema", keep=3600)(lambda tenant: tenant)
     assert migrate("a") == migrate("b") == "a"
+
+
+@pytest.mark.parametrize("name", [lambda order: f"order:{order}", "{tag}:orders"], ids=["function", "literal"])
+def test_an_annotation_may_name_what_does_not_exist_yet(local, name):
+    @local.lock(name)
+    def settle(order: Order) -> Receipt:  # noqa: F821
+        return order
+
+    assert settle(7) == 7

@@ -15,7 +15,7 @@ from ._errors import InvalidArgument
 from ._options import Seconds
 
 if TYPE_CHECKING:
-    from inspect import Parameter
+    from inspect import Parameter, Signature
 
 Function = TypeVar("Function", bound=Callable[..., Any])
 Arguments = tuple[tuple[Any, ...], dict[str, Any]]
@@ -87,10 +87,16 @@ def _finished(function: Any, result: Any) -> object:
     )
 
 
-def _by_name(function: Callable[..., Any]) -> Callable[[Arguments], dict[str, Any]]:
+def _signature(function: Callable[..., Any]) -> Signature:
+    """An annotation may name what is defined later, or imported only for a type checker."""
     import inspect
+    from annotationlib import Format
 
-    signature = inspect.signature(function)
+    return inspect.signature(function, annotation_format=Format.STRING)
+
+
+def _by_name(function: Callable[..., Any]) -> Callable[[Arguments], dict[str, Any]]:
+    signature = _signature(function)
 
     def bind(arguments: Arguments) -> dict[str, Any]:
         bound = signature.bind(*arguments[0], **arguments[1])
@@ -101,10 +107,8 @@ def _by_name(function: Callable[..., Any]) -> Callable[[Arguments], dict[str, An
 
 
 def _parameters(function: Callable[..., Any]) -> list[Parameter]:
-    import inspect
-
     try:
-        return list(inspect.signature(function).parameters.values())
+        return list(_signature(function).parameters.values())
     except (TypeError, ValueError):  # a built-in, or not a function
         return []
 
