@@ -100,8 +100,9 @@ def test_settlement_on_the_tables_of_the_c_ledger(url, monkeypatch):
     assert charged == sorted({line.split(",")[1] for line in requests[1:]})
 
 
-def test_python_loads_its_own_openssl_first():
+@pytest.mark.parametrize("imports", ["normal", "all"])
+def test_python_loads_its_own_openssl_and_sqlite_first(imports):
     """Otherwise a Python from conda would get the system's older one, and lose ssl and hashlib."""
-    code = "import holdfast, sys; print(*sys.modules)"
-    modules = subprocess.check_output([sys.executable, "-c", code], text=True, timeout=60).split()
-    assert modules.index("_ssl") < modules.index("holdfast._native")
+    code = "import holdfast, sys; holdfast.lock; print(*sys.modules)"
+    modules = output(sys.executable, "-X", f"lazy_imports={imports}", "-c", code).split()
+    assert max(modules.index("_ssl"), modules.index("_sqlite3")) < modules.index("holdfast._native")

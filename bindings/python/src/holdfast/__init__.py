@@ -92,9 +92,8 @@ from __future__ import annotations
 
 from typing import Optional
 
-from . import _libraries  # noqa: F401
+__import__("holdfast._libraries")  # -X lazy_imports=all would put off an import statement
 
-# isort: split
 from . import _connection, _factory, _native, _sqlalchemy_events
 from ._all import MultiLock
 from ._decorator import PerCall

@@ -10,6 +10,7 @@ from conda, could not load `ssl` or `hashlib` with the system's older one.
 
 import os
 from contextlib import suppress
+from importlib import import_module
 
 _BUNDLED = os.path.join(os.path.dirname(__file__), "lib", "libsqlite3.so.0")
 
@@ -22,4 +23,4 @@ with suppress(ImportError):
         ctypes.CDLL(_BUNDLED, ctypes.RTLD_GLOBAL)
 
 with suppress(ImportError):
-    import _ssl  # noqa: F401
+    import_module("_ssl")  # -X lazy_imports=all would put off an import statement
