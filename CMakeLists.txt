@@ -3,9 +3,8 @@
 # What is built where:  src/ the library   cli/ the command   examples/ tests/ bench/ each their own.
 # Each store is built where its client library is there; scripts/packages/build.txt lists the packages.
 # Inside another project (add_subdirectory, FetchContent) only the library is built, and nothing is installed.
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 3.25...4.4) # the Debian packages are built with the CMake of Debian 12
 project(holdfast VERSION 0.10.0 DESCRIPTION "Locks that hold across machines" LANGUAGES C)
-string(COMPARE EQUAL "${CMAKE_SYSTEM_NAME}" Linux LINUX) # CMake sets it only from 3.25 on
 
 # On other systems than Linux, the default is what compiles there: the library with two of its stores, and `serve`.
 set(with_programs ${PROJECT_IS_TOP_LEVEL})
@@ -35,9 +34,10 @@ if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE RelWithDebInfo CACHE STRING "" FORCE)
 endif()
 
-set(CMAKE_C_STANDARD 11)
+set(CMAKE_C_STANDARD 23)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS OFF)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_C_VISIBILITY_PRESET hidden)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)

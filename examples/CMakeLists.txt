@@ -42,7 +42,7 @@ endif()
 
 if(HF_HAS_CXX AND TARGET PkgConfig::SQLITE)
   add_executable(example_settle settle.cpp)
-  set_target_properties(example_settle PROPERTIES OUTPUT_NAME settle CXX_STANDARD 17)
+  set_target_properties(example_settle PROPERTIES OUTPUT_NAME settle)
   target_link_libraries(example_settle PRIVATE Holdfast::holdfast PkgConfig::SQLITE)
 endif()
 

@@ -32,11 +32,6 @@ if(CMOCKA_VERSION VERSION_GREATER_EQUAL 2)
   target_compile_definitions(PkgConfig::CMOCKA INTERFACE CMOCKA_DISABLE_DEPRECATION_WARNINGS)
 endif()
 
-# The functions here treat an empty argument like a missing one. Without this policy, CMake 3.31 warns about each.
-if(POLICY CMP0174)
-  cmake_policy(SET CMP0174 NEW)
-endif()
-
 # Optimising the tests' own code takes more time than it saves. The library under test is optimised as usual.
 add_compile_options(-O0)
 

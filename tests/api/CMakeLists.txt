@@ -107,7 +107,6 @@ endif()
 # <holdfast.hpp> adds nothing that depends on the store.
 if(HF_HAS_CXX AND TARGET PkgConfig::SQLITE)
   add_executable(test_api-cxx cxx.cpp)
-  set_target_properties(test_api-cxx PROPERTIES CXX_STANDARD 20)
   target_link_libraries(test_api-cxx PRIVATE Holdfast::holdfast PkgConfig::SQLITE Threads::Threads)
   hf_test_command(NAME api-cxx-sqlite COMMAND test_api-cxx sqlite:cxx.db)
   foreach(result false 1)

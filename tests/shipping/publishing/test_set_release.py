@@ -158,7 +158,7 @@ def test_version_1_keeps_the_soname_and_find_package(tree, tmp_path):
     tree.run(f"""scripts/set-release --version {VERSION}
         cmake -G 'Unix Makefiles' -B {tmp_path}/build -DHF_STORES=sqlite -DHF_{{CLI,EXAMPLES,TESTS,BENCH}}=OFF""")
     assert "-soname,libholdfast.so.0 " in (tmp_path / "build/src/CMakeFiles/holdfast.dir/link.txt").read_text()
-    (tmp_path / "CMakeLists.txt").write_text("""cmake_minimum_required(VERSION 3.22)
+    (tmp_path / "CMakeLists.txt").write_text("""cmake_minimum_required(VERSION 3.25...4.4)
         project(user NONE)
         find_package(Holdfast ${OLDEST} REQUIRED PATHS ${CMAKE_SOURCE_DIR} NO_DEFAULT_PATH)""")
     tree.run(f"cd {tmp_path}; cp build/HoldfastConfigVersion.cmake .; touch HoldfastConfig.cmake")

@@ -1,5 +1,5 @@
 # An external project that uses only the installed package.
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 3.25...4.4)
 project(consumer LANGUAGES C CXX)
 
 set(WANTED_VERSION 0.1 CACHE STRING "")
