@@ -39,19 +39,10 @@ jobs:
     timeout-minutes: 240
     container: debian:12 # the Debian packages need the glibc that they are built with
     steps:
-      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates gcc libc6-dev make cmake git curl bzip2 maven default-jdk-headless
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates gcc libc6-dev make cmake git curl bzip2
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v6
-      - uses: actions/setup-go@v6
-        with:
-          go-version: stable
-          cache: false
-      - uses: actions/setup-node@v6
-        with:
-          node-version: 20
-      - uses: mamba-org/setup-micromamba@v3
-        with:
-          init-shell: none
+      - uses: ./.github/actions/languages
       - run: scripts/release/update-libraries --check
         if: github.run_attempt == 1 # a release that is partly out must be able to end
       - run: make dist
@@ -83,7 +74,7 @@ jobs:
           path: build/dist/
       - uses: actions/setup-node@v6
         with:
-          node-version: 24 # its npm knows trusted publishing
+          node-version: 26
       - run: scripts/release/resume build
         env:
           GH_TOKEN: ${{ github.token }}

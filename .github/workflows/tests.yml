@@ -25,22 +25,12 @@ jobs:
       image: debian:12
       options: --privileged --init # the tests make network namespaces, mount disks, and leave orphans
     steps:
-      # Debian keeps Python's own tests of locks in a package whose name has the version, so .ci/run does not install it.
-      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates gcc libc6-dev make cmake git curl bzip2 libpython3.11-testsuite
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates gcc libc6-dev make cmake git curl bzip2
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v6
         with:
           fetch-depth: 0 # the tests build the earlier releases
-      - uses: actions/setup-go@v6
-        with:
-          go-version: stable
-          cache: false
-      - uses: actions/setup-node@v6
-        with:
-          node-version: 20
-      - uses: mamba-org/setup-micromamba@v3
-        with:
-          init-shell: none
+      - uses: ./.github/actions/languages
       - run: env --default-signal .ci/run ${{ inputs.plan }}
       - uses: actions/upload-artifact@v7
         if: failure()

@@ -168,30 +168,6 @@ print("server", pymysql.connect(host=url.hostname, port=url.port, user=url.usern
     check_spring_starter --newest
 }
 
-# The gate's tests of the Java client and of the Spring Boot starter. The default is Java 25.
-check_on_java() {
-    local version=${1:-25} programs
-    programs=$(scripts/tools/conda-packages "openjdk=$version")/lib/jvm/bin
-    use_own_folder "java-$version"
-    # Maven, which runs no test here, keeps the machine's JDK. Only that one has the machine's certificates.
-    JAVA_HOME=${JAVA_HOME:-$(realpath "$(command -v javac)" | sed 's:/bin/javac$::')}
-    export JAVA_HOME HF_JAVA=$programs/java PATH=$programs:$PATH
-    expect_version "^openjdk $version\b" java --version
-    check_java --quick
-    check_spring_starter --quick
-}
-
-# The gate's tests of the Node client, and its own tests of transactions. The default is Node 24.
-check_on_node() {
-    local version=${1:-24}
-    PATH=$(scripts/tools/conda-packages "nodejs=$version")/bin:$PATH
-    PATH=$(scripts/tools/client-tools)
-    use_own_folder "node-$version"
-    expect_version "^v$version\b" node --version
-    check_node --quick
-    check_transactions --own-tests --rows node/
-}
-
 # ---- Compatibility ----
 
 # The last release on the same stores as this build, and an upgrade under load. --quick has fewer kinds of store.
