@@ -157,14 +157,12 @@ func (g *Grant) giveUp(ctx context.Context) error {
 	}
 	causes := g.agent.ask(request{Op: "cause", Of: g.id})
 	g.release(request{})
-	timer := time.NewTimer(causePatience)
-	defer timer.Stop()
 	select {
 	case cause := <-causes:
 		if cause.err != nil && !errors.Is(cause.err, ErrBusy) {
 			return fmt.Errorf("%w: %w", cause.err, ctx.Err())
 		}
-	case <-timer.C:
+	case <-time.After(causePatience):
 	}
 	return ctx.Err()
 }

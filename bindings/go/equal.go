@@ -44,7 +44,7 @@ func compareByOwnRule(a, b reflect.Value) (isSame, hasRule bool) {
 	if !a.CanInterface() || a.Kind() == reflect.Interface || isNilPointer {
 		return false, false
 	}
-	if a.Type() == typeOf[json.RawMessage]() {
+	if a.Type() == reflect.TypeFor[json.RawMessage]() {
 		compactA, errA := marshal(a.Interface())
 		compactB, errB := marshal(b.Interface())
 		return errA == nil && errB == nil && bytes.Equal(compactA, compactB), true
@@ -94,5 +94,3 @@ func differentEntry(a, b reflect.Value) (string, bool) {
 	}
 	return "", false
 }
-
-func typeOf[T any]() reflect.Type { return reflect.TypeOf((*T)(nil)).Elem() }

@@ -86,7 +86,7 @@ func ExampleStore_Once_dailyJob() {
 	}
 	defer store.Close()
 
-	for i := 0; i < 2; i++ {
+	for range 2 {
 		result, err := store.Once(ctx, "invoices", func(_ context.Context, grant *Grant) ([]byte, error) {
 			fmt.Println("sending the invoices of", grant.Period())
 			return []byte("12 were sent"), nil

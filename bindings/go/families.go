@@ -84,7 +84,7 @@ func counter(name, help string, samples []Sample) MetricFamily {
 
 func (m *meter) histogram(name, help string, row figure) MetricFamily {
 	sample := Sample{Value: float64(m.read(row + histogramSum)), Buckets: map[float64]uint64{}}
-	for bucket := figure(0); bucket < boundCount; bucket++ {
+	for bucket := range figure(boundCount) {
 		sample.Count += uint64(m.read(row + bucket))
 		sample.Buckets[float64(int64(firstBound)<<bucket)/microsPerSecond] = sample.Count
 	}

@@ -44,21 +44,21 @@ func checkFit(text []byte, t reflect.Type) error {
 }
 
 // has reports whether a variable of type t has the methods of the interface I.
-func has[I any](t reflect.Type) bool { return reflect.PointerTo(t).Implements(typeOf[I]()) }
+func has[I any](t reflect.Type) bool { return reflect.PointerTo(t).Implements(reflect.TypeFor[I]()) }
 
 // typeInAny returns the type that encoding/json chooses for this text in an any.
 func typeInAny(text []byte) reflect.Type {
 	switch text[0] {
 	case '{':
-		return typeOf[map[string]any]()
+		return reflect.TypeFor[map[string]any]()
 	case '[':
-		return typeOf[[]any]()
+		return reflect.TypeFor[[]any]()
 	case '"':
-		return typeOf[string]()
+		return reflect.TypeFor[string]()
 	case 't', 'f':
-		return typeOf[bool]()
+		return reflect.TypeFor[bool]()
 	}
-	return typeOf[float64]()
+	return reflect.TypeFor[float64]()
 }
 
 func checkNull(t reflect.Type) error {
@@ -125,7 +125,7 @@ func checkMap(text []byte, t reflect.Type) error {
 	if err != nil {
 		return err
 	}
-	distinct := reflect.New(reflect.MapOf(t.Key(), typeOf[json.RawMessage]()))
+	distinct := reflect.New(reflect.MapOf(t.Key(), reflect.TypeFor[json.RawMessage]()))
 	err = json.Unmarshal(text, distinct.Interface())
 	if err == nil && distinct.Elem().Len() != count {
 		return fmt.Errorf("two members would get the same key in %v", t)

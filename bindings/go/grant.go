@@ -162,9 +162,9 @@ func (g *Grant) askForDeadline(req request) <-chan error {
 // complete marks the work as done, and releases. If the store fails to take the mark, the agent goes on trying for
 // the time of patience before it answers.
 func (g *Grant) complete(stored []byte, patience time.Duration) error {
-	req := request{Result: pointer(hex.EncodeToString(fitIntoStore(stored)))}
+	req := request{Result: new(hex.EncodeToString(fitIntoStore(stored)))}
 	if patience > 0 {
-		req.Wait = pointer(millis(patience))
+		req.Wait = new(millis(patience))
 	}
 	return <-g.release(req)
 }

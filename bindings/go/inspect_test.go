@@ -59,7 +59,7 @@ func TestNoVerbPrintsAPassword(t *testing.T) {
 	defer s.agent.mu.Unlock()
 	s.agent.timer.Stop() // a last tick would read the pipe without it
 	for _, value := range values {
-		for _, verb := range strings.Fields("%v %+v %#v %s %q %d %x %X %t %e %c %U %p") {
+		for verb := range strings.FieldsSeq("%v %+v %#v %s %q %d %x %X %t %e %c %U %p") {
 			// In an unexported field, a value's own methods do not apply.
 			text := fmt.Sprintf(verb+verb, value, struct{ field any }{value})
 			for _, secret := range []string{password, fmt.Sprintf("%x", password), fmt.Sprintf("%X", password)} {

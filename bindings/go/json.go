@@ -97,7 +97,7 @@ func decodeJSON[R any](text []byte) (value R, err error) {
 	if err := checkKept(text, kept); err != nil {
 		return value, err
 	}
-	return value, checkFit(bytes.TrimSpace(text), typeOf[R]())
+	return value, checkFit(bytes.TrimSpace(text), reflect.TypeFor[R]())
 }
 
 // checkKept compares stored JSON with the JSON of the value that it was decoded into.

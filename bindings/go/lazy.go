@@ -57,10 +57,8 @@ func isOutage(err error) bool { return errors.Is(err, ErrUnreachable) || errors.
 // awaitRetry sleeps until the next attempt is due, but at most this long. All callers wake at the same moments, so that
 // a crowd starts one agent for each attempt.
 func (s *Store) awaitRetry(ctx context.Context, most time.Duration) {
-	timer := time.NewTimer(min(connectInterval-time.Since(s.opened)%connectInterval, most))
-	defer timer.Stop()
 	select {
-	case <-timer.C:
+	case <-time.After(min(connectInterval-time.Since(s.opened)%connectInterval, most)):
 	case <-ctx.Done():
 	case <-s.closing.Done():
 	}

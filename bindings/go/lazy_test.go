@@ -117,7 +117,7 @@ func TestALazyCrowdWaitsForALateServer(t *testing.T) {
 	launches := countLaunches(s)
 	var finished atomic.Int32
 	outcomes := make(chan error, crowd)
-	for i := 0; i < crowd; i++ {
+	for range crowd {
 		go func() {
 			outcomes <- s.WithLock(ctx, "a", func(context.Context, *Grant) error {
 				finished.Add(1)
@@ -127,7 +127,7 @@ func TestALazyCrowdWaitsForALateServer(t *testing.T) {
 	}
 	until(t, "several attempts", func() bool { return launches.Load() >= 4 })
 	server.setDown(false)
-	for i := 0; i < crowd; i++ {
+	for range crowd {
 		expect(t, receive(t, outcomes), nil)
 	}
 	t.Logf("%d of %d calls did not finish; %d agents started", crowd-finished.Load(), crowd, launches.Load())

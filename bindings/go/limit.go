@@ -23,7 +23,7 @@ func (l *waitLimit) left() *float64 {
 	if l.wait == nil {
 		return nil
 	}
-	return pointer(max(*l.wait-millis(time.Since(l.since)), 0))
+	return new(max(*l.wait-millis(time.Since(l.since)), 0))
 }
 
 // inDatabase returns the wait for another transaction, in whole milliseconds. It is never endless.

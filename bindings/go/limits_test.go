@@ -43,7 +43,7 @@ func TestOversizeNamesAreRefusedBeforeTheStoreIsAsked(t *testing.T) {
 
 func TestALimitCountsWaitsButNoWork(t *testing.T) {
 	anHourAgo := time.Now().Add(-time.Hour)
-	spent, worked := waitLimit{pointer(60_000.0), anHourAgo}, waitLimit{pointer(60_000.0), anHourAgo}
+	spent, worked := waitLimit{new(60_000.0), anHourAgo}, waitLimit{new(60_000.0), anHourAgo}
 	worked.excludeWork(anHourAgo)
 	if spent.inDatabase() != 0 || spent.shorten(time.Second) != 0 || worked.inDatabase() == 0 {
 		t.Fatalf("%d ms are left after waits, and %d ms after work", spent.inDatabase(), worked.inDatabase())
@@ -54,7 +54,7 @@ func TestALimitCountsWaitsButNoWork(t *testing.T) {
 }
 
 func TestAWaitInTheDatabaseIsNeverEndless(t *testing.T) {
-	for _, wait := range []*float64{nil, pointer(millis(longestDuration))} {
+	for _, wait := range []*float64{nil, new(millis(longestDuration))} {
 		limit := newWaitLimit(wait)
 		if limit.allowForTakeOver(); limit.wait != wait || limit.inDatabase() != databaseWait.Milliseconds() {
 			t.Errorf("got %d ms", limit.inDatabase())

@@ -9,7 +9,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"math/rand"
+	"math/rand/v2"
 	"reflect"
 	"slices"
 	"strings"
@@ -177,9 +177,8 @@ func (l transactionLock) failWith(ctx context.Context, err error) error {
 		_ = l.tx.rollback()
 	}
 	failure := "cannot lock " + listNames(l.names)
-	var known *Error
-	switch {
-	case errors.As(err, &known):
+	switch known, isKnown := errors.AsType[*Error](err); {
+	case isKnown:
 		return meterIn(ctx).countRefusal(fail(known.Code, "%s: %w", failure, known.cause))
 	case ctx.Err() != nil && !errors.Is(err, ctx.Err()):
 		return fmt.Errorf("holdfast: %s: %w: %w", failure, ctx.Err(), err)

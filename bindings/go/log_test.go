@@ -86,7 +86,7 @@ func TestTheDeathAndReturnOfTheAgentAreLogged(t *testing.T) {
 func TestAFloodOfLinesIsLeftOut(t *testing.T) {
 	var limited limitedLog
 	began := time.Now()
-	for second := time.Duration(0); second < 60; second++ {
+	for second := range time.Duration(60) {
 		if _, ok := limited.admit(began.Add(second*time.Second), nil); ok != (second < 10) {
 			t.Fatalf("the line of second %d is admitted: %v", second, ok)
 		}

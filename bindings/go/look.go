@@ -6,7 +6,7 @@ import (
 	"context"
 	"database/sql"
 	"errors"
-	"math/rand"
+	"math/rand/v2"
 	"strings"
 	"sync"
 	"time"
@@ -151,7 +151,7 @@ func (tx Tx) knownPool(given *sql.DB) *sql.DB {
 	return nil
 }
 
-func isSweepDue() bool { return rand.Intn(64) == 0 }
+func isSweepDue() bool { return rand.N(64) == 0 }
 
 // sweepSometimes is for a call in the application's transaction. Transact has its own sweep.
 func (tx Tx) sweepSometimes(ctx context.Context, given *sql.DB) {

@@ -20,10 +20,8 @@ type mark struct {
 	isOpen bool // its scope may be on MySQL's list
 }
 
-func (m *mark) open(ctx context.Context, name string) (_ outcome, err error) {
-	if m.scope, err = newScope(name); err != nil {
-		return outcome{}, err
-	}
+func (m *mark) open(ctx context.Context, name string) (outcome, error) {
+	m.scope = newScope(name)
 	args := []any{m.nonce, m.hexKey(), orNone(m.digest), m.keep, m.limit.inDatabase()}
 	if m.tx.mysql {
 		return m.openOnMySQL(ctx, args)

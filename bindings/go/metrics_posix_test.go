@@ -16,7 +16,7 @@ func TestScrapesDoNotPileUpBehindAStoppedAgent(t *testing.T) {
 	awaitFigure(t, s, "requests_total attempt", 1)
 	expect(t, s.agent.process.Signal(syscall.SIGSTOP), nil)
 	awaitFigure(t, s, "agents_down", 1)
-	for i := 0; i < 2; i++ {
+	for range 2 {
 		expectFigures(t, s.Metrics(), figures{"agents_down": 1, "held": 1, "requests_total attempt": 1})
 	}
 	s.agent.mu.Lock()

@@ -109,7 +109,7 @@ func TestTheProcessKeepsTheCountersOfClosedStores(t *testing.T) {
 	for _, key := range []string{"acquires_total acquired", "requests_total release", "hold_seconds_count"} {
 		want[key] = valueIn(Metrics(), key) + 2
 	}
-	for i := 0; i < 2; i++ {
+	for range 2 {
 		s := openAt(t, "memory:")
 		expect(t, must(s.Lock(ctx, "a")).Unlock(), nil)
 		expect(t, s.Shutdown(within(t, patience)), nil)

@@ -68,7 +68,7 @@ func newRequest(op string, names []string, options []Option) request {
 // spend shortens the request's wait, if it has a limit, by time that has already passed.
 func (r *request) spend(passed time.Duration) {
 	if r.Wait != nil {
-		r.Wait = pointer(max(*r.Wait-millis(passed), 0))
+		r.Wait = new(max(*r.Wait-millis(passed), 0))
 	}
 }
 
@@ -80,8 +80,6 @@ const longestDuration = 9e12 * time.Millisecond
 func duration(ms float64) time.Duration {
 	return time.Duration(min(ms, millis(longestDuration)) * float64(time.Millisecond))
 }
-
-func pointer[T any](value T) *T { return &value }
 
 // Watchdog is an option of [Open]. It sets the default lease, which the agent renews while a grant is held. The default
 // is 30 s, and the least is 100 ms. If a machine dies, its locks stay taken for up to this time. A program that is
@@ -108,7 +106,7 @@ func Lazy() Option { return func(r *request) { r.Lazy = true } }
 //
 // For [Transact], [LockIn] and [OnceIn], it limits the sum of the call's waits, including those for other transactions
 // in the database. The work's own time does not count. Without a limit, each wait in the database lasts at most 10 s.
-func Wait(d time.Duration) Option { return func(r *request) { r.Wait = pointer(millis(max(d, 0))) } }
+func Wait(d time.Duration) Option { return func(r *request) { r.Wait = new(millis(max(d, 0))) } }
 
 // TakeOverThrough gives [LockIn] a pool of the transaction's database. On MySQL, take-over needs a connection without a
 // transaction to end a silent holder. After a wait in vain, LockIn borrows one from this pool. If it ends a holder within

@@ -74,7 +74,7 @@ func slotOf(prefix string, limit int) int {
 		if len(admitted) >= limit {
 			return otherSlot
 		}
-		admittedPrefixes.CompareAndSwap(current, pointer(append(slices.Clip(admitted), strings.Clone(prefix))))
+		admittedPrefixes.CompareAndSwap(current, new(append(slices.Clip(admitted), strings.Clone(prefix))))
 	}
 }
 

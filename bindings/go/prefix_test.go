@@ -51,12 +51,12 @@ func TestTheSeriesOfPrefixesAreBounded(t *testing.T) {
 		wait.began = wait.began.Add(-slowWait)
 		wait.end(outcome)
 	}
-	for i := 0; i < 10000; i++ {
+	for i := range 10000 {
 		m.beginWait([]string{fmt.Sprint("quick-", i)}).end(acquiresCancelled)
 	}
 	waitSlowly("outage", acquiresFailed)
 	waitSlowly("busy", acquiresBusy)
-	for i := 0; i < 100; i++ {
+	for i := range 100 {
 		waitSlowly(fmt.Sprint("hot-", i), acquiresGranted)
 	}
 	expectFigures(t, m.snapshot(agentGauges{}), figures{

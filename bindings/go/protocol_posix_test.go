@@ -58,7 +58,7 @@ func TestAWaitThatIsAskedAgainKeepsItsEndAndItsPeriod(t *testing.T) {
 func TestAWaitOutlivesOnlyOneAgent(t *testing.T) {
 	s := newScript(t)
 	locked := s.beginLock(ctx)
-	for i := 0; i < 2; i++ {
+	for range 2 {
 		s.answer("hello", scriptedHello)
 		s.answer("mutex", answerLost)
 		s.next("mutex")
@@ -180,7 +180,6 @@ func TestEachSignOfALossEndsTheGrant(t *testing.T) {
 		},
 	}
 	for name, give := range signs {
-		give := give
 		t.Run(name, func(t *testing.T) {
 			s := connectedScript(t)
 			grant := s.newGrant()
@@ -278,7 +277,7 @@ func TestOnlyAnAgentThatIsSilentForAWholeLeaseIsKilled(t *testing.T) {
 	s := connectedScript(t)
 	waiting := s.agent.ask(request{Op: "mutex"})
 	s.next("mutex")
-	for round := 0; round < 2; round++ {
+	for round := range 2 {
 		var pings []request
 		for tick := 0; tick <= 10; tick++ {
 			s.agent.tick()
@@ -305,7 +304,7 @@ func TestAnAgentThatReadsNothingBlocksNoCaller(t *testing.T) {
 	s := connectedScript(t)
 	expect(t, inBackground(t, func() error {
 		s.agent.ask(request{Op: "large", Note: strings.Repeat("x", 1e6)})
-		for i := 0; i < 3000; i++ {
+		for range 3000 {
 			s.agent.ask(request{Op: "small", Note: strings.Repeat("x", 400)})
 		}
 		return nil

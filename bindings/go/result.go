@@ -4,6 +4,7 @@ package holdfast
 
 import (
 	"bytes"
+	"reflect"
 	"unicode/utf8"
 )
 
@@ -117,7 +118,7 @@ func decodeWith[R any](stored []byte, readJSON func([]byte) (R, error)) (R, erro
 	}
 	if err != nil {
 		return none, fail("HF_RESULT_LOST", "the work is done, but its result cannot be read as %v: %w; "+
-			"ask for another type, such as []byte", typeOf[R](), err)
+			"ask for another type, such as []byte", reflect.TypeFor[R](), err)
 	}
 	return result, nil
 }

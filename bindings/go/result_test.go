@@ -43,7 +43,7 @@ func forEachVector(t *testing.T, check func(t *testing.T, v vector, stored []byt
 
 func textOrHex(text, digits *string) *string {
 	if digits != nil {
-		return pointer(string(must(hex.DecodeString(*digits))))
+		return new(string(must(hex.DecodeString(*digits))))
 	}
 	return text
 }
@@ -98,7 +98,7 @@ func TestVectorsAsJSON(t *testing.T) {
 	forEachVector(t, func(t *testing.T, v vector, stored []byte) {
 		want := v.JSON
 		if want != nil {
-			want = pointer(string(bytes.TrimSpace([]byte(*want))))
+			want = new(string(bytes.TrimSpace([]byte(*want))))
 		}
 		got, err := decodeAs[json.RawMessage](stored)
 		expectRead(t, string(got), err, want)
@@ -128,7 +128,7 @@ func TestResultsThatComeBackEqual(t *testing.T) {
 		Data   []byte
 		hidden int
 	}
-	full := receipt{math.MinInt64, time.Now(), pointer(time.Now()), []string{}, new(big.Int).Lsh(big.NewInt(1), 90),
+	full := receipt{math.MinInt64, time.Now(), new(time.Now()), []string{}, new(big.Int).Lsh(big.NewInt(1), 90),
 		netip.MustParseAddr("127.0.0.1"), json.RawMessage(`{ "a": "<" }`), []byte{0xff}, 0}
 	for name, err := range map[string]error{
 		"a struct":            replay(full),

@@ -14,10 +14,10 @@ type scope struct {
 	key   string // empty if there is none
 }
 
-func newScope(key string) (scope, error) {
+func newScope(key string) scope {
 	var nonce [16]byte
-	_, err := rand.Read(nonce[:])
-	return scope{nonce: hex.EncodeToString(nonce[:]), key: key}, err
+	rand.Read(nonce[:]) // it never fails
+	return scope{nonce: hex.EncodeToString(nonce[:]), key: key}
 }
 
 // prefix begins each answer that is meant for this scope.

@@ -129,8 +129,7 @@ func (a *agent) explainExit() error {
 	if a.exitErr == nil {
 		return nil
 	}
-	var exit *exec.ExitError
-	if errors.As(a.exitErr, &exit) && !wasKilled(exit) {
+	if exit, ok := errors.AsType[*exec.ExitError](a.exitErr); ok && !wasKilled(exit) {
 		return fail("HF_EUNREACHABLE", "the agent could not deliver all to the store (%w); %s", exit, consequence)
 	}
 	return fail("HF_EAGENT", "the agent %s has died (%w); %s", a.path, a.exitErr, consequence)

@@ -72,7 +72,7 @@ func (s *Store) awaitGreeting(ctx context.Context, a *agent) error {
 	select {
 	case <-a.ready:
 		if a.greeting.err == nil && s.greeting.Load() == nil {
-			s.greeting.CompareAndSwap(nil, pointer(a.greeting))
+			s.greeting.CompareAndSwap(nil, new(a.greeting))
 		}
 		return a.greeting.err
 	case <-ctx.Done():

@@ -32,7 +32,7 @@ func TestBadArguments(t *testing.T) {
 
 func TestAContextEndsOnlyTheWait(t *testing.T) {
 	s, expect := open(t)
-	for i := 0; i < 500; i++ {
+	for i := range 500 {
 		brief, cancel := context.WithTimeout(ctx, time.Duration(i)*time.Microsecond)
 		g, err := s.Lock(brief, "a")
 		cancel()

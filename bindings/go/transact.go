@@ -6,7 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand"
+	"math/rand/v2"
 	"slices"
 	"time"
 )
@@ -156,15 +156,12 @@ func transact[T any](ctx context.Context, p plan, db Database[T], work storedWor
 
 // randomPause keeps rivals from meeting again. Its limit doubles from 10 ms to 320 ms.
 func randomPause(earlierPauses int) time.Duration {
-	limit := 10 * time.Millisecond << min(earlierPauses, 5)
-	return time.Duration(rand.Int63n(int64(limit)))
+	return rand.N(10 * time.Millisecond << min(earlierPauses, 5))
 }
 
 func sleep(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
 	select {
-	case <-timer.C:
+	case <-time.After(d):
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()

@@ -75,17 +75,13 @@ func tryTransaction[T any](ctx context.Context, p plan, db Database[T], work sto
 	return out, err
 }
 
-func begin[T any](ctx context.Context, p plan, db Database[T]) (*transaction[T], error) {
-	s, err := newScope(p.key)
-	if err != nil {
-		return nil, err
-	}
+func begin[T any](ctx context.Context, p plan, db Database[T]) (_ *transaction[T], err error) {
 	t := &transaction[T]{plan: p, db: db}
 	if t.tx, t.session, t.cancel, err = db.beginDetached(ctx); err != nil {
 		return nil, err
 	}
 	t.began = time.Now().Round(0)
-	t.routines = newRoutines(db.Dialect, s, t.session)
+	t.routines = newRoutines(db.Dialect, newScope(p.key), t.session)
 	return t, nil
 }
 

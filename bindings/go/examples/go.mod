@@ -1,6 +1,6 @@
 module examples
 
-go 1.21
+go 1.27
 
 require holdfast v0.0.0
 

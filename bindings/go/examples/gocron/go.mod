@@ -1,9 +1,9 @@
 module locker
 
-go 1.23.0
+go 1.27
 
 require (
-	github.com/go-co-op/gocron/v2 v2.16.2
+	github.com/go-co-op/gocron/v2 v2.23.2
 	github.com/google/uuid v1.6.0
 	holdfast v0.0.0
 )
