@@ -10,8 +10,7 @@ import harness
 from wine_clients import AGENT, FOLDER, built, go, java_command, node, run, windows_path
 from workers import ROOT
 
-REASONS = ("Windows has no (SQLite store|sh|SIGTERM|signals|command sleep)|the command has no break|"
-           "this Java has no virtual threads")
+REASONS = "Windows has no (SQLite store|sh|SIGTERM|signals|command sleep)|the command has no break"
 
 
 @pytest.fixture

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Builds the clients and their workers, and runs them under Wine, with conda-forge's Node and Java for Windows."""
+"""Builds the clients and their workers, and runs them under Wine, with Node and Java for Windows."""
 import contextlib
 import functools
 import os
@@ -54,8 +54,7 @@ def node():
 
 @functools.cache
 def java():
-    folder = Path(prepare("scripts/tools/conda-packages", "--platform=win-64", "openjdk=17"))
-    return folder / "Library/lib/jvm/bin/java.exe"
+    return Path(prepare("scripts/tools/windows-java"))
 
 
 @functools.cache
