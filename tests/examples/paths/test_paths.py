@@ -152,7 +152,7 @@ def test_a_hotel_goes_to_production(page, kind, environment, server, tmp_path):
 def test_the_oldest_spring_boot_goes_to_production(environment, server, tmp_path):
     parent = "spring-boot-starter-parent</artifactId><version>"
     (shown,) = re.findall(rf"{parent}[^<]+", path_of("spring.md"))
-    follow("spring.md", "postgresql", environment, server, tmp_path, (shown, f"{parent}3.2.12"))
+    follow("spring.md", "postgresql", environment, server, tmp_path, (shown, f"{parent}3.4.4"))
 
 
 def test_a_script_goes_to_production(environment, server, tmp_path):

@@ -251,7 +251,7 @@ def test_java(takes_the_lock, published, tmp_path, source):
     (tmp_path / "Order.java").write_text(block("docs/guide/java.md", "java", "class Order"))
     local = TREE.parent / "maven"  # it keeps Maven's plugins between runs
     takes_the_lock(f"""tar -xf {FILES}/holdfast-{VERSION}-maven.tar.gz; rm -rf {local}/org/example
-        mvn -q -B -Dmaven.repo.local={local} org.apache.maven.plugins:maven-dependency-plugin:3.10.0:copy-dependencies
+        mvn -q -B -Dmaven.repo.local={local} org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies
         java -cp 'target/dependency/*' Order.java""", MAVEN_OPTS=os.environ.get("MAVEN_OPTS", ""))
 
 
