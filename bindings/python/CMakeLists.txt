@@ -1,7 +1,7 @@
 # The native parts of the Python package. pip runs this file through scikit-build-core; see pyproject.toml.
 #
 #   holdfast/_native.abi3.so   holdfast/lib/libholdfast-python.so   holdfast/bin/holdfast
-cmake_minimum_required(VERSION 3.26)
+cmake_minimum_required(VERSION 4.4)
 project(holdfast_python LANGUAGES NONE)
 
 if(NOT LINUX)
@@ -19,8 +19,9 @@ include(CheckLanguage)
 check_language(C)
 need("${CMAKE_C_COMPILER}" "a C compiler" "gcc and libc6-dev")
 enable_language(C)
-find_package(Python COMPONENTS Interpreter Development.Module ${SKBUILD_SABI_COMPONENT})
-need("${Python_FOUND}" "Python's headers" python3-dev)
+set(CMAKE_C_STANDARD 23)
+find_package(Python 3.15 COMPONENTS Interpreter Development.Module ${SKBUILD_SABI_COMPONENT})
+need("${Python_FOUND}" "Python's headers" python3.15-dev)
 find_package(PkgConfig)
 need("${PKG_CONFIG_FOUND}" pkg-config pkg-config)
 find_path(UTLIST_INCLUDE utlist.h)
@@ -43,12 +44,12 @@ set_target_properties(holdfast PROPERTIES OUTPUT_NAME holdfast-python INSTALL_RP
 set_target_properties(holdfast_cli PROPERTIES EXCLUDE_FROM_ALL OFF INSTALL_RPATH "$ORIGIN/../lib")
 
 if(SKBUILD_SABI_COMPONENT) # a free-threaded Python has no stable ABI
-  set(stable_abi USE_SABI 3.9)
+  set(stable_abi USE_SABI 3.15)
 endif()
 python_add_library(_native MODULE WITH_SOABI ${stable_abi} native/claim.c native/client.c native/connection.c
                    native/call.c native/figures.c native/guarded.c native/guards.c native/lock_set.c native/loss.c
                    native/module.c native/status.c native/system/unix.c native/wait.c)
-target_compile_definitions(_native PRIVATE PY_SSIZE_T_CLEAN $<$<BOOL:${HF_POSIX}>:HF_POSIX>)
+target_compile_definitions(_native PRIVATE $<$<BOOL:${HF_POSIX}>:HF_POSIX>)
 target_compile_options(_native PRIVATE -Wall -Wextra -Wshadow -Wno-missing-field-initializers
                                        $<$<BOOL:${HF_WERROR}>:-Werror>)
 target_include_directories(_native PRIVATE ${UTLIST_INCLUDE})

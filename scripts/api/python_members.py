@@ -1,11 +1,8 @@
 # SPDX-License-Identifier: MIT
 """Prints the public members of the Python package: those that no underscore marks as private.
 
-It imports the package to find the members, but prints their signatures as the source has them. The text is therefore
-the same with each version of Python.
+It imports the package to find the members, but prints their signatures as the source has them.
 """
-
-from __future__ import annotations
 
 import ast
 import importlib
@@ -25,8 +22,7 @@ used: dict[str, type] = {}  # the package's classes that signatures name
 
 
 def is_ours(member: object) -> bool:
-    module = str(getattr(member, "__module__", ""))
-    return module.startswith("holdfast") and module != "holdfast._typing"
+    return str(getattr(member, "__module__", "")).startswith("holdfast")
 
 
 def definitions(member: Any) -> list[Any]:
@@ -43,7 +39,8 @@ def signature(node: ast.FunctionDef | ast.AsyncFunctionDef, module: str) -> str:
     decorators = [ast.unparse(each) for each in node.decorator_list]
     parameters = re.sub(r"^(self|cls)\b(, /)?(, )?", "", ast.unparse(node.args))
     parameters = re.sub(r"^journal: [^,]+(, )?", "", parameters)  # which @guarded passes
-    text = f"{node.name}({parameters}) -> {ast.unparse(node.returns) if node.returns else None}"
+    variables = f"[{', '.join(map(ast.unparse, node.type_params))}]" if node.type_params else ""
+    text = f"{node.name}{variables}({parameters}) -> {ast.unparse(node.returns) if node.returns else None}"
     if not node.name.startswith("_"):
         named = map(vars(sys.modules[module]).get, re.findall(r"\w+", text))
         used.update({kind.__name__: kind for kind in named if inspect.isclass(kind) and is_ours(kind)})

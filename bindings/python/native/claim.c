@@ -439,7 +439,7 @@ static PyObject *claim_period(Claim *self, void *Py_UNUSED(closure))
     hf_period period;
 
     if (hf_once_period(self->lock, &period) != HF_OK)
-        return Py_BuildValue("");
+        Py_RETURN_NONE;
     return Py_BuildValue("syLL", period.label, period.name, (long long)(period.end_ms - period.start_ms),
                          (long long)(real_ms() - period.end_ms));
 }
@@ -451,7 +451,7 @@ static PyObject *claim_name(Claim *self, void *Py_UNUSED(closure))
 
 static PyObject *claim_client(Claim *self, void *Py_UNUSED(closure))
 {
-    return Py_BuildValue("O", self->client);
+    return Py_NewRef(&self->client->base);
 }
 
 static PyObject *claim_result(Claim *self, void *Py_UNUSED(closure))

@@ -168,7 +168,7 @@ static PyObject *client_holder(Client *self, PyObject *args)
 
     if (!list_claims(self, args, keep_first_holder, &first))
         return NULL;
-    return first.held ? status_holder(&first.holder) : Py_BuildValue("");
+    return first.held ? status_holder(&first.holder) : Py_NewRef(Py_None);
 }
 
 typedef struct grant_list {

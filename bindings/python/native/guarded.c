@@ -21,34 +21,31 @@ static PyObject *guarded_new(PyTypeObject *type, PyObject *args, PyObject *Py_UN
         return NULL;
     if ((self = (Guarded *)PyType_GenericAlloc(type, 0)) == NULL)
         return NULL;
-    Py_IncRef(self->method = method);
-    Py_IncRef(self->repair = repair);
-    Py_IncRef(self->bind = bind);
+    self->method = Py_NewRef(method);
+    self->repair = Py_NewRef(repair);
+    self->bind = Py_NewRef(bind);
     self->arity = arity;
     return &self->base;
 }
 
 static PyObject *guarded_get(Guarded *self, PyObject *object, PyObject *Py_UNUSED(type))
 {
-    return object == NULL ? Py_BuildValue("O", self) : PyObject_CallFunctionObjArgs(self->bind, self, object, NULL);
+    return object == NULL ? Py_NewRef(&self->base) : PyObject_CallFunctionObjArgs(self->bind, self, object, NULL);
 }
 
 /* The latest exception propagates, so that a Ctrl-C during the repair is not lost. */
 static void run_repair(Guarded *self, PyObject *object, PyObject *journal)
 {
     for (int i = 0; i < REPAIR_TRIES; i++) {
-        PyObject *type, *error, *traceback, *result;
+        PyObject *error = PyErr_GetRaisedException();
+        PyObject *result = PyObject_CallFunctionObjArgs(self->repair, object, journal, NULL);
 
-        PyErr_Fetch(&type, &error, &traceback);
-        result = PyObject_CallFunctionObjArgs(self->repair, object, journal, NULL);
         if (result != NULL) {
             Py_DECREF(result);
-            PyErr_Restore(type, error, traceback);
+            PyErr_SetRaisedException(error);
             return;
         }
-        Py_XDECREF(type);
-        Py_XDECREF(error);
-        Py_XDECREF(traceback);
+        Py_DECREF(error);
     }
 }
 

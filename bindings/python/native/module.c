@@ -66,12 +66,11 @@ static bool add_members(PyObject *module)
     call_type = client_type != NULL ? PyType_FromSpec(&call_spec) : NULL;
     return call_type != NULL && PyObject_SetAttrString(module, "Call", call_type) == 0 &&
            PyObject_SetAttrString(module, "Client", client_type) == 0 &&
-           PyModule_AddObject(module, "Claim", PyType_FromSpec(&claim_spec)) == 0 &&
-           PyModule_AddObject(module, "Guarded", PyType_FromSpec(&guarded_spec)) == 0 &&
+           PyModule_Add(module, "Claim", PyType_FromSpec(&claim_spec)) == 0 &&
+           PyModule_Add(module, "Guarded", PyType_FromSpec(&guarded_spec)) == 0 &&
            PyModule_AddIntConstant(module, "RESULT_MAX", HF_RESULT_MAX) == 0 &&
-           PyModule_AddObject(module, "VERSION",
-                              PyUnicode_FromFormat("%d.%d.%d", HF_VERSION_MAJOR, HF_VERSION_MINOR, HF_VERSION_PATCH)) ==
-               0;
+           PyModule_Add(module, "VERSION",
+                        PyUnicode_FromFormat("%d.%d.%d", HF_VERSION_MAJOR, HF_VERSION_MINOR, HF_VERSION_PATCH)) == 0;
 }
 
 PyMODINIT_FUNC PyInit__native(void)

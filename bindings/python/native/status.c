@@ -13,7 +13,7 @@ PyObject *status_result(int status, const hf_error *err)
     PyObject             *errors;
 
     if (status == HF_OK)
-        return Py_BuildValue(""); /* Py_RETURN_NONE of newer headers omits the reference that 3.9 needs */
+        Py_RETURN_NONE;
     if (err == NULL)
         err = &no_message;
     errors = PyImport_ImportModule("holdfast._errors");

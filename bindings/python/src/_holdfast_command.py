@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """Runs the holdfast command of the package. It stands outside the package, whose import would double its start time."""
 
-from __future__ import annotations
-
 import os
 import signal
 import sys

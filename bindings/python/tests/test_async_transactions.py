@@ -2,7 +2,6 @@
 """Guarded transactions through each async driver, bare and under SQLAlchemy."""
 
 import asyncio
-import sys
 import uuid
 from contextlib import ExitStack, suppress
 
@@ -130,7 +129,7 @@ async def test_a_cancellation_ends_the_wait_for_the_guard(bank, way, local, name
     async with opened(bank, way) as db:
         with local.lock(name).transaction(bank.db):
             local.break_lock(name)
-            with pytest.raises(asyncio.TimeoutError):
+            with pytest.raises(TimeoutError):
                 await asyncio.wait_for(local.lock(name, timeout=9).transaction(db)(run)(db, DEPOSIT), 0.2)
             assert is_free(local, name)
     assert bank.balance == 0
@@ -140,9 +139,6 @@ async def test_a_cancellation_ends_the_wait_for_the_guard(bank, way, local, name
 @pytest.mark.parametrize("everyone", [False, True])
 @in_loop
 async def test_a_cancellation_waits_for_the_commit(bank, way, local, name, everyone):
-    if everyone and "psycopg" in way and sys.version_info < (3, 12) and hasattr(psycopg.waiting, "wait_for"):
-        pytest.xfail("this psycopg waits in a task of its own, which no shield reaches")
-
     async def joined():
         await local.lock(name).join_async(db)
         await run(db, insert)

@@ -6,7 +6,7 @@ import subprocess
 import sys
 import uuid
 from contextlib import contextmanager, suppress
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 from functools import cache
 
@@ -93,7 +93,7 @@ def locked(bank, name):
 
 
 def now():
-    return datetime.now(timezone.utc if settings.USE_TZ else None)
+    return datetime.now(UTC if settings.USE_TZ else None)
 
 
 @pytest.mark.parametrize("origin", ["created", "created in bulk", "loaded", "cached"])

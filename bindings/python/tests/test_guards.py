@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: MIT
 """Stamps, guarded files and Redis, and the settlement demo."""
 
-import asyncio
 import subprocess
 import sys
 from pathlib import Path
@@ -41,11 +40,6 @@ def test_a_file(local, name):
     assert Path("state").read_bytes() == b""
 
 
-async def async_client(url):
-    """Python 3.9 can make one only in an event loop."""
-    return redis.asyncio.Redis.from_url(url)
-
-
 def test_redis(local, name, redis_url):
     with superseded(local, name) as (stale, successor), redis.Redis.from_url(redis_url) as client:
         assert stale.redis(client, "INCRBY", name, 5) == 5
@@ -53,7 +47,7 @@ def test_redis(local, name, redis_url):
         assert successor.redis(client, "GET", name) == b"5"
         with pytest.raises(holdfast.Stale):
             stale.redis(client, "SET", name, 6)
-        for deferred in client.pipeline(), asyncio.run(async_client(redis_url)):
+        for deferred in client.pipeline(), redis.asyncio.Redis.from_url(redis_url):
             with pytest.raises(TypeError, match="pipeline"):
                 successor.redis(deferred, "SET", name, 7)
         assert client.get(name) == b"5"

@@ -4,9 +4,11 @@
 import gc
 import inspect
 import itertools
+import signal
 import sqlite3
 import sys
 import threading
+import time
 from contextlib import closing
 
 import pytest
@@ -20,8 +22,8 @@ def interruptions(action, stride=1):
 
     def profile(frame, event, function):
         nonlocal steps_left
-        if event == "return" and frame.f_globals["__name__"] in ("holdfast._guarded", "holdfast._mutex"):
-            return  # no handler runs at the end of their __enter__; see _guard_in_python()
+        if event == "c_return" and function.__qualname__ == "RLock.__enter__":
+            return  # no handler runs between a native __enter__ and its block
         if event == "return" and frame.f_code is holdfast.lock_in.__code__:
             return  # nor between the return of a function in Python and its with statement
         if event == "c_call" and function.__qualname__ == "RLock.__exit__":
@@ -63,6 +65,25 @@ def test_an_interrupted_with_statement_holds_nothing(memory, name, kind):
     for step in interruptions(lambda: enter_and_leave(lock)):
         assert not memory.holder(name) and not memory.holder(name + "b"), step
         forget(memory, name)
+
+
+@pytest.mark.parametrize("kind", ["lock", "mutex"])
+def test_a_real_signal_does_not_come_between_the_entry_and_the_block(memory, name, kind):
+    """The interpreter decides where handlers run, so the profile function cannot show this."""
+    lock = memory.lock(name) if kind == "lock" else threading.RLock()
+    previous = signal.signal(signal.SIGALRM, signal.default_int_handler)
+    try:
+        for turn in range(2000):
+            try:
+                signal.setitimer(signal.ITIMER_REAL, (20 + turn % 200) / 1e6)
+                while signal.getitimer(signal.ITIMER_REAL)[0]:  # a finalizer may swallow the exception
+                    enter_and_leave(lock)
+                time.sleep(0.01)
+            except KeyboardInterrupt:
+                assert not lock.locked(), turn
+    finally:
+        signal.setitimer(signal.ITIMER_REAL, 0)
+        signal.signal(signal.SIGALRM, previous)
 
 
 @pytest.fixture

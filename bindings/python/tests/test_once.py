@@ -5,7 +5,7 @@ import os
 import subprocess
 import threading
 from concurrent.futures import ThreadPoolExecutor
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta, timezone
 from zoneinfo import ZoneInfo
 
 import pytest
@@ -78,7 +78,7 @@ async def test_one_success_per_period(store, name):
     assert len(set(runs)) == 3
 
 
-@pytest.mark.parametrize("zone", [ZoneInfo("Pacific/Kiritimati"), timezone(timedelta(hours=-11.5)), timezone.utc])
+@pytest.mark.parametrize("zone", [ZoneInfo("Pacific/Kiritimati"), timezone(timedelta(hours=-11.5)), UTC])
 def test_the_zone_and_the_offset(local, name, zone):
     now = datetime.now(zone)
     with local.once(name, every="day", zone=zone, offset=timedelta(hours=now.hour - 12)) as job:

@@ -7,7 +7,7 @@ import threading
 import uuid
 from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import closing, nullcontext, suppress
-from datetime import date, datetime, time, timedelta, timezone
+from datetime import UTC, date, datetime, time, timedelta
 from decimal import Decimal
 from functools import partial
 
@@ -99,7 +99,7 @@ def test_a_crowd_whose_first_callers_fail(bank, name):
 
 @only("psycopg-plain")
 def test_results(bank, name):
-    now = datetime.now(timezone.utc)
+    now = datetime.now(UTC)
     value = {"id": uuid.uuid4(), "sum": [Decimal("1.50")], "times": [now, date(2026, 3, 1), time(12)], "a": {"b": 1}}
     assert [repr(holdfast.once_in(bank.db, name)(lambda: value)()) for _ in range(2)] == [repr(value)] * 2
     for result in object(), "x" * 70_000:
@@ -132,7 +132,7 @@ def test_an_edited_time_repeats_nothing(bank, name, shift):
         every = f"0 {at.hour} * * {at.isoweekday()}"
         return holdfast.once_in(bank.db, name + "ü%", every=every, zone="UTC", **options)(lambda: result)()
 
-    old = datetime.now(timezone.utc) - timedelta(days=3)
+    old = datetime.now(UTC) - timedelta(days=3)
     new = old + timedelta(hours=shift)
     assert [run(old, 1), run(new, 2), run(new, 3, period=f"{new:%FT%H}:00")] == [1, 1, 3]
     assert run(old + timedelta(days=2), 4) == 4
@@ -146,7 +146,7 @@ def test_a_late_call_runs_if_two_expressions_take_turns(bank, name, yesterday, r
         options = {"period": f"{at:%FT%H}:00"} if days else {}
         return holdfast.once_in(bank.db, name, every=f"0 {at.hour} * * *", zone="UTC", **options)(lambda: hours)()
 
-    now = datetime.now(timezone.utc)
+    now = datetime.now(UTC)
     assert [run(hours, days=1) for hours in yesterday] == yesterday
     assert [run(2), run(3)] == [2, 3 if runs else 2]
 
@@ -154,7 +154,7 @@ def test_a_late_call_runs_if_two_expressions_take_turns(bank, name, yesterday, r
 @only("plain")
 def test_an_edited_time_repeats_nothing_under_a_lock(bank, local, name):
     for hours in 2, 3:
-        schedule = {"every": f"0 {(datetime.now(timezone.utc).hour - hours) % 24} * * *", "zone": "UTC"}
+        schedule = {"every": f"0 {(datetime.now(UTC).hour - hours) % 24} * * *", "zone": "UTC"}
         local.once(name, **schedule).transaction(bank.db)(bank.deposit)()
         holdfast.once_in(bank.db, name + "b", lock=local.lock(name + "c"), **schedule)(bank.deposit)()
     assert bank.balance == 2

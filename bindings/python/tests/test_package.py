@@ -106,3 +106,8 @@ def test_python_loads_its_own_openssl_and_sqlite_first(imports):
     code = "import holdfast, sys; holdfast.lock; print(*sys.modules)"
     modules = output(sys.executable, "-X", f"lazy_imports={imports}", "-c", code).split()
     assert max(modules.index("_ssl"), modules.index("_sqlite3")) < modules.index("holdfast._native")
+
+
+def test_blocking_locks_import_no_asyncio():
+    code = "import holdfast, sys\nwith holdfast.lock('a'): print(*sys.modules)"
+    assert "asyncio" not in output(sys.executable, "-c", code).split()

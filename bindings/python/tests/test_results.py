@@ -71,7 +71,11 @@ def test_a_value_that_would_change(db, local, name, expression):
         replay(local.once(name, keep=3600))
 
 
-@pytest.mark.parametrize("value", [(), ((), [(1,)], "[ "), ({"id": UUID(int=1)}, 402), ["[ 1]", []]], ids=repr)
+@pytest.mark.parametrize(
+    "value",
+    [(), ((), [(1,)], "[ "), ({"id": UUID(int=1)}, 402), ["[ 1]", []], ('"]', ["\\", ()], {"]": [], 1: ("[",)})],
+    ids=repr,
+)
 def test_tuples_and_lists_stay_apart(local, name, value):
     assert (
         repr(local.once(name, keep=3600)(lambda: value)()) == repr(replay(local.once(name, keep=3600))) == repr(value)
@@ -82,6 +86,13 @@ def test_tuples_and_lists_stay_apart(local, name, value):
 def test_a_pretty_array_is_no_tuple(db, text):
     leave_mark(db, "pretty", b"\x1eholdfast:json\n" + text)
     assert replay(holdfast.once_in(db, "pretty")) == [1, 2]
+
+
+@pytest.mark.parametrize("text", [b"[ ", b"[ 1]]", b"][ 1]", b'[ "]'])
+def test_a_broken_tuple_is_lost(db, text):
+    leave_mark(db, "broken", b"\x1eholdfast:json\n" + text)
+    with pytest.raises(holdfast.ResultLost):
+        replay(holdfast.once_in(db, "broken"))
 
 
 def test_a_mark_without_a_result_stays_done(db):

@@ -1,17 +1,23 @@
 # SPDX-License-Identifier: MIT
-"""The interpreter's own tests of its locks. In Debian they are in libpython3.X-testsuite.
+"""CPython's own tests of its locks, from Debian's libpython3.X-testsuite. Many builds of Python leave them out.
 
 Holdfast has no event, barrier or unbounded semaphore. Each difference runs too, and must fail.
 """
 
+import runpy
 import threading
 import uuid
+from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
 import holdfast
 
-lock_tests = pytest.importorskip("test.lock_tests")
+SOURCE = next(Path("/usr/lib").glob("python3.*/test/lock_tests.py"), None)
+if not SOURCE:
+    pytest.skip("libpython3.X-testsuite is not installed", allow_module_level=True)
+lock_tests = SimpleNamespace(**runpy.run_path(str(SOURCE)))
 
 DIFFERENCES = {
     "test_at_fork_reinit": "a private hook; a forked child holds nothing, and must not free its parent's lock",

@@ -3,7 +3,6 @@
 
 import signal
 import sqlite3
-import sys
 import uuid
 from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import closing, nullcontext, suppress
@@ -383,8 +382,7 @@ def test_a_swallowed_deadlock_stops_later_writes(bank, local, name):
 @only("sqlite3-plain")
 def test_each_transaction_mode_of_sqlite3(bank, local, name):
     modes = [{"isolation_level": "IMMEDIATE"}, {"isolation_level": "EXCLUSIVE"}]
-    if sys.version_info >= (3, 12):
-        modes += [{"autocommit": True}, {"autocommit": False}]
+    modes += [{"autocommit": True}, {"autocommit": False}]
     for number, mode in enumerate(modes):
         with closing(sqlite3.connect(bank.url, **mode)) as db:
             holdfast.install_guards(db)

@@ -35,13 +35,9 @@ def public_things(module):
 def failures(names):
     found = set()
     for thing in (thing for name in names for thing in public_things(importlib.import_module(name))):
-        for form in [thing, *(typing.get_overloads(thing) if sys.version_info >= (3, 11) else ())]:
+        for form in [thing, *typing.get_overloads(thing)]:
             try:
                 typing.get_type_hints(form)
-                texts = [
-                    getattr(hint, "__forward_arg__", hint) for hint in getattr(form, "__annotations__", {}).values()
-                ]
-                assert not any("|" in text for text in texts if isinstance(text, str)), "Python 3.9 needs Union"
             except Exception as error:
                 found.add(f"{thing.__qualname__}: {error!r}")
     return sorted(found)

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 """What mypy must see of once_in(). This file never runs; mypy fails if one of the ignored errors does not occur."""
 
-from typing_extensions import assert_type
+from typing import assert_type
 
 import holdfast
 from holdfast import DatabaseJob, PerCall, Transaction, once_in

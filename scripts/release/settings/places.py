@@ -6,7 +6,7 @@ A place is known by the text around it, and never by its old value. So a sentenc
 
 import json
 import re
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from email.utils import format_datetime
 from pathlib import Path
 from xml.sax.saxutils import escape
@@ -142,7 +142,7 @@ def edit_debian(edits: Edits) -> None:
     heading = f"holdfast ({edits.version.replace('-', '~')}) "
     if not edits.read("debian/changelog").startswith(heading):
         maintainer = re.findall(r"^Maintainer: (.*)", edits.read("debian/control"), re.M)[0]
-        trailer = f" -- {maintainer}  {format_datetime(datetime.now(timezone.utc))}"
+        trailer = f" -- {maintainer}  {format_datetime(datetime.now(UTC))}"
         entry = f"{heading}bookworm; urgency=medium\n\n  * New release; see CHANGELOG.md.\n\n{trailer}\n\n"
         edits.write("debian/changelog", entry + edits.read("debian/changelog"))
     if edits.name:
@@ -163,7 +163,7 @@ def edit_instructions(edits: Edits) -> None:
 
 def edit_pages(edits: Edits) -> None:
     if "-" not in edits.version and f"\n## {edits.version} " not in edits.read("CHANGELOG.md"):
-        today = datetime.now(timezone.utc).date()
+        today = datetime.now(UTC).date()
         edits.replace("CHANGELOG.md", r"^## Not yet released$", f"## {edits.version} ({today})")
     if site := edits.values["site"]:
         for language in ["go", "java", "node", "python"]:

@@ -28,5 +28,5 @@ def prepare(*command, **env):
 @functools.cache
 def wheel_for(target):
     prepare("scripts/release/make-portable-wheels", BUILD, target)
-    (wheel,) = WHEELS.glob(f"*-cp39-abi3-{TAGS[target]}.whl")
+    (wheel,) = WHEELS.glob(f"*-cp315-abi3-{TAGS[target]}.whl")
     return wheel

@@ -30,10 +30,10 @@ def test_pip_installs_the_wheel_of_a_system_without_the_command(target, tmp_path
     wheel_for(target)
     pip = [prepare("scripts/tools/python-tools") + "/pip", "install", "--no-index", "--no-compile",
            "--find-links", WHEELS]
-    system = ["--only-binary", ":all:", "--python-version", "3.13", "--platform", TAGS[target].replace("13_0", "15_0")]
+    system = ["--only-binary", ":all:", "--python-version", "3.15", "--platform", TAGS[target].replace("13_0", "15_0")]
     prepare(*pip, *system, "--target", tmp_path, "holdfast-locks")
     (info,) = tmp_path.glob("*.dist-info")
-    assert f"Tag: cp39-abi3-{TAGS[target]}\n" in (info / "WHEEL").read_text()
+    assert f"Tag: cp315-abi3-{TAGS[target]}\n" in (info / "WHEEL").read_text()
     assert {path.name for path in tmp_path.iterdir()} == {"holdfast", info.name}
     assert re.findall(r"\[(.*)\]", (info / "entry_points.txt").read_text()) == ["pytest11"]
     assert "libpq" in (info / "licenses/NOTICES").read_text() and (info / "licenses/LICENSE").exists()

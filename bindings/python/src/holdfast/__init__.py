@@ -81,17 +81,14 @@ that are not daemons. In these cases, a store on a server keeps the locks until 
 
 Limits
 ------
-- Free-threaded Python 3.14 works, but needs an installation from source. Subinterpreters are not supported.
+- Free-threaded Python works, but needs an installation from source. Subinterpreters are not supported.
 - Two copies of SQLite in one process drop each other's file locks. Holdfast uses a copy of its own on macOS, and if
   Python's SQLite is linked statically or is older than 3.35. In these cases, do not open the store's file with
   `sqlite3` in a process that uses the store.
 - A wheel carries MariaDB's plugins for passwords. To use other plugins, name their folder in $MARIADB_PLUGIN_DIR.
 """
 
-from __future__ import annotations
-
-from typing import Optional
-
+# ruff: noqa: E402
 __import__("holdfast._libraries")  # -X lazy_imports=all would put off an import statement
 
 from . import _connection, _factory, _native, _sqlalchemy_events
@@ -147,11 +144,11 @@ _saves.listen()
 
 
 def configure(
-    url: Optional[str] = None,
+    url: str | None = None,
     *,
-    note: Optional[str] = None,
-    watchdog: Optional[Seconds] = None,
-    server_timeout: Optional[Seconds] = None,
+    note: str | None = None,
+    watchdog: Seconds | None = None,
+    server_timeout: Seconds | None = None,
     require_shared: bool = False,
 ) -> Store:
     """Replace the default store, and return the new one. It connects on first use.

@@ -3,25 +3,21 @@
 
 A loop watches a client's descriptor while it has calls in progress. Loops of several threads may share a client, so
 the loop that wakes first passes each outcome to the loop that waits for it. asyncio is slow to import, so this
-package imports it only in coroutines.
+package imports it lazily.
 """
-
-from __future__ import annotations
 
 import sys
 import time
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
-from typing import TYPE_CHECKING
 from weakref import WeakValueDictionary
+lazy import asyncio
+lazy from asyncio import AbstractEventLoop, Future
 
 from . import _system
 from ._errors import Error, Unsupported
 from ._native import Claim, Client
 from ._options import now_ms
-
-if TYPE_CHECKING:
-    from asyncio import AbstractEventLoop, Future
 
 # Only a loop's reader keeps its calls alive. The tasks of a closed loop can thus be collected, which ends their waits.
 wakers: WeakValueDictionary[Claim, Callable[[], None]] = WeakValueDictionary()
@@ -49,8 +45,6 @@ def require_loop() -> AbstractEventLoop:
 
 async def sleep(seconds: float) -> None:
     """Like asyncio.sleep(), but also under freezegun, which stops the clock of the loop's timers."""
-    import asyncio
-
     frozen = abs(require_loop().time() * 1000 - now_ms()) > 60_000
     await (asyncio.to_thread(time.sleep, seconds) if frozen else asyncio.sleep(seconds))
 
@@ -122,8 +116,6 @@ def _abandon(claim: Claim) -> None:
 
 async def run(claim: Claim, start: Callable[[], None]) -> None:
     """Start a call and await its outcome. Even a cancelled task awaits it, so that `claim.held` is final."""
-    import asyncio
-
     call = wakers[claim] = _Call(require_loop())
     with _reading(claim.client, call):
         try:

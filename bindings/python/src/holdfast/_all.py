@@ -1,17 +1,14 @@
 # SPDX-License-Identifier: MIT
 """Several locks as one."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
-from typing import Optional
+from typing import Self
 
 from ._caller import Block, Caller
 from ._errors import InvalidArgument, Unsupported
 from ._grants import Grant
 from ._lock import Lock, OnLost
 from ._lock_base import Scheduler
-from ._typing import Self
 
 
 class MultiLock(Lock):
@@ -24,7 +21,7 @@ class MultiLock(Lock):
         members: The tuple of its locks, in the order in which they were given.
     """
 
-    def __init__(self, members: Sequence[Lock], wait_ms: int, on_lost: Optional[OnLost]) -> None:
+    def __init__(self, members: Sequence[Lock], wait_ms: int, on_lost: OnLost | None) -> None:
         if not members:
             raise InvalidArgument("all() needs at least one lock")
         if any(type(member) is not Lock or member._reentrant for member in members):

@@ -1,10 +1,8 @@
 # SPDX-License-Identifier: MIT
 """The lock of a token."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
-from typing import NoReturn
+from typing import NoReturn, Self
 
 from ._caller import Block, Caller
 from ._connection import Connection
@@ -14,7 +12,6 @@ from ._lock import Lock
 from ._loss import LostEvent
 from ._native import Claim, signal_loss
 from ._options import Seconds, Spec
-from ._typing import Self
 
 
 class AttachedLock(Lock):

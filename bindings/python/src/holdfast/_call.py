@@ -1,10 +1,9 @@
 # SPDX-License-Identifier: MIT
 """Waits for a call on a native thread. A cancelled caller awaits its end, so that no request of it comes later."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from importlib import import_module
+lazy import asyncio
 
 from . import _aio, _green, _system
 from ._native import Call, Client
@@ -25,8 +24,6 @@ def finish(call: Call, client: Client) -> None:
 
 
 async def finish_async(call: Call, client: Client) -> None:
-    import asyncio
-
     loop, ended = _aio.require_loop(), asyncio.Event()
     try:
         _system.add_reader(loop, call.fileno(), call, ended.set)

@@ -6,19 +6,15 @@ generator may resume on another thread. So a caller is either a generator, or a 
 is registered in its contextvars.
 """
 
-from __future__ import annotations
-
 import sys
 import threading
 from contextvars import ContextVar
 from types import FrameType
-from typing import Any, Generic, TypeVar
+from typing import Any
 from weakref import ref
 
 from ._aio import running_loop, trio_task
 from ._shared_list import SharedList
-
-T = TypeVar("T")
 
 _ASYNC_GENERATOR = 0x200  # the CO_ flags of inspect, which is slow to import
 _GENERATOR = 0x20 | _ASYNC_GENERATOR
@@ -168,7 +164,7 @@ class Caller:
         return bool(self.runner.done() if hasattr(self.runner, "done") else self.runner.coro.cr_frame is None)
 
 
-class Block(Generic[T]):
+class Block[T]:
     """A with statement that has been entered, and what it got."""
 
     __slots__ = ("caller", "exits", "value")
@@ -179,12 +175,12 @@ class Block(Generic[T]):
         self.exits: list[object] = []  # the first one has taken the block
 
 
-class Blocks(SharedList[Block[T]]):
+class Blocks[T](SharedList[Block[T]]):
     """The open with statements of one object, oldest first."""
 
     def take(self, method: FrameType, ticket: object) -> Block[T] | None:
         """Return the block that the method's caller leaves. A repeat with the same ticket returns the same block."""
-        while free := [block for block in self.snapshot() if not block.exits or block.exits[0] is ticket]:
+        while free := [block for block in self.copy() if not block.exits or block.exits[0] is ticket]:
             block = free[0] if len(free) == 1 else _left_by(Caller(method), free)
             block.exits.append(ticket)
             if block.exits[0] is ticket:
@@ -192,7 +188,7 @@ class Blocks(SharedList[Block[T]]):
         return None
 
 
-def _left_by(caller: Caller, blocks: list[Block[T]]) -> Block[T]:
+def _left_by[T](caller: Caller, blocks: list[Block[T]]) -> Block[T]:
     """Choose the block that this caller leaves.
 
     A bare __exit__() from elsewhere gets the oldest block, so that a stale holder never ends its successor's.

@@ -1,14 +1,11 @@
 # SPDX-License-Identifier: MIT
 """Acquires and releases the claims of one grant: one claim, or several for `all`."""
 
-from __future__ import annotations
-
 import logging
 import threading
 from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial
-from typing import Optional
 
 from . import _aio, _green, _share
 from ._errors import Closed, Error, LockLost, Unreachable
@@ -19,7 +16,7 @@ from ._options import decode_name
 
 log = logging.getLogger("holdfast")
 
-_Failures = list[tuple[Optional[Claim], BaseException]]  # None: of all claims together
+_Failures = list[tuple[Claim | None, BaseException]]  # None: of all claims together
 
 
 def _as_one(claims: Sequence[Claim]) -> Claim:

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """Gives each process its own client of a store."""
 
-from __future__ import annotations
-
 import copy
 import os
 import sys
@@ -10,12 +8,12 @@ import threading
 from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext
 from weakref import WeakSet
+lazy import asyncio
 
 from . import _aio, _green, _records, _system
 from ._errors import Closed, Error, InvalidArgument, Unreachable, Unsupported
 from ._metrics.meter import Meter
 from ._metrics.process import this_process
-from ._mutex import Mutex, new_mutex
 from ._native import Client, read_store_file, signal_loss
 from ._options import FOREVER, Deadline
 
@@ -34,7 +32,7 @@ class Connection:
         self._options = (note, watchdog_ms, server_timeout_ms)
         self._require_shared = require_shared
         self._client: Client | None = None
-        self._mutexes: dict[int, Mutex] = {}  # by process, because fork() may copy a locked one
+        self._mutexes: dict[int, threading.RLock] = {}  # by process, because fork() may copy a locked one
         self._failure: Error | None = None  # of the latest open that failed
         self._meter: Meter | None = None
 
@@ -76,8 +74,6 @@ class Connection:
         return deadline.left_ms()
 
     async def open_async(self, wait_ms: int, name: bytes | None = None) -> int:
-        import asyncio
-
         _aio.require_loop()
         if self.current():
             return wait_ms
@@ -100,8 +96,8 @@ class Connection:
                 finally:
                     _close(client)
 
-    def mutex(self) -> Mutex:
-        return self._mutexes.setdefault(os.getpid(), new_mutex())
+    def mutex(self) -> threading.RLock:
+        return self._mutexes.setdefault(os.getpid(), threading.RLock())
 
     def _counting(self, name: bytes | None) -> AbstractContextManager[None]:
         return nullcontext() if name is None else self.meter().opening(name)

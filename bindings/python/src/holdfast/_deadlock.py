@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """Finds a wait that depends on the waiter itself."""
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Sequence
 from weakref import ref

@@ -1,29 +1,26 @@
 # SPDX-License-Identifier: MIT
 """Decorates a function, so that each call runs inside a lock or a `once`."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import re
 from collections.abc import Callable, Coroutine, Iterator
 from itertools import zip_longest
 from types import AsyncGeneratorType, FunctionType, GeneratorType, MethodType
-from typing import TYPE_CHECKING, Any, NoReturn, Optional, TypeVar, cast
+from typing import Any, NoReturn, cast
+lazy import inspect
+lazy from annotationlib import Format
+lazy from inspect import Parameter, Signature
 
 from ._errors import InvalidArgument
 from ._options import Seconds
 
-if TYPE_CHECKING:
-    from inspect import Parameter, Signature
-
-Function = TypeVar("Function", bound=Callable[..., Any])
 Arguments = tuple[tuple[Any, ...], dict[str, Any]]
 
 _FUNCTIONS = (FunctionType, MethodType, functools.partial)
 
 
-def decorate(function: Function, guard_for: Callable[[Arguments], Any]) -> Function:
+def decorate[Function: Callable[..., Any]](function: Function, guard_for: Callable[[Arguments], Any]) -> Function:
     """Wrap a function, so that each call runs inside the object that `guard_for` returns for its arguments.
 
     That object is a lock, a `Once` or a `Transaction`. It has the flag _stores_result, and the methods _run() and
@@ -51,8 +48,6 @@ def decorate(function: Function, guard_for: Callable[[Arguments], Any]) -> Funct
 
 def _is_async(function: object) -> bool:
     """Tell a coroutine function from a plain one, and refuse what a decorator cannot guard."""
-    import inspect
-
     if not callable(function):
         raise TypeError(f"only a function can be decorated, not {type(function).__name__}")
     if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
@@ -62,8 +57,6 @@ def _is_async(function: object) -> bool:
 
 def _collected(function: Any, result: object) -> object:
     """Run a generator that a job returns. The work may be in it or before it, so a refusal could repeat the work."""
-    import inspect
-
     if not isinstance(result, GeneratorType) or inspect.isgeneratorfunction(inspect.unwrap(function)):
         return result
     return list(result)
@@ -71,8 +64,6 @@ def _collected(function: Any, result: object) -> object:
 
 def _finished(function: Any, result: Any) -> object:
     """Refuse a result whose work is still to come. Only the call shows whether a wrapper runs what it wraps."""
-    import inspect
-
     is_awaitable = hasattr(type(result), "__await__")
     wraps_coroutine = is_awaitable and inspect.iscoroutinefunction(inspect.unwrap(function)) and not _is_async(function)
     if isinstance(result, Coroutine):
@@ -89,9 +80,6 @@ def _finished(function: Any, result: Any) -> object:
 
 def _signature(function: Callable[..., Any]) -> Signature:
     """An annotation may name what is defined later, or imported only for a type checker."""
-    import inspect
-    from annotationlib import Format
-
     return inspect.signature(function, annotation_format=Format.STRING)
 
 
@@ -109,7 +97,7 @@ def _by_name(function: Callable[..., Any]) -> Callable[[Arguments], dict[str, An
 def _parameters(function: Callable[..., Any]) -> list[Parameter]:
     try:
         return list(_signature(function).parameters.values())
-    except (TypeError, ValueError):  # a built-in, or not a function
+    except TypeError, ValueError:  # a built-in, or not a function
         return []
 
 
@@ -235,7 +223,7 @@ class PerCall:
         self._make = make
         self._parts = parts
 
-    def __call__(self, function: Function) -> Function:
+    def __call__[Function: Callable[..., Any]](self, function: Function) -> Function:
         """Decorate `function`, which may be a coroutine function."""
         if not callable(function):
             raise TypeError("a function was given as the name; did you write @holdfast.lock without (name)?")
@@ -249,9 +237,9 @@ class PerCall:
         lock: Any = None,
         *,
         refresh: Any = (),
-        timeout: Optional[Seconds] = None,
-        within: Optional[Seconds] = None,
-        retries: Optional[int] = None,
+        timeout: Seconds | None = None,
+        within: Seconds | None = None,
+        retries: int | None = None,
     ) -> PerCall:
         """Return a decorator that also runs each call in a guarded transaction.
 

@@ -2,8 +2,8 @@
 """The exceptions, and their mapping from the library's statuses."""
 
 from contextlib import suppress
-from datetime import datetime, timezone
-from typing import NamedTuple, NoReturn, Optional
+from datetime import UTC, datetime
+from typing import NamedTuple, NoReturn
 
 RawHolder = tuple[bytes, int, bytes, bytes, int, int]
 
@@ -25,7 +25,7 @@ class Holder(NamedTuple):
     pid: int
     program: str
     note: str
-    since: Optional[datetime]
+    since: datetime | None
     left: float
 
 
@@ -41,7 +41,7 @@ class Error(Exception):
             None for other exceptions, and if the exception comes from your database and not from the store.
     """
 
-    holder: Optional[Holder] = None
+    holder: Holder | None = None
     _is_counted = False  # in the metrics of transactions
 
 
@@ -211,7 +211,7 @@ def parse_holder(raw: RawHolder) -> Holder:
     since = None
     if since_ms > 0:
         with suppress(ValueError, OverflowError, OSError):  # another process wrote the number
-            since = datetime.fromtimestamp(since_ms / 1000, timezone.utc)
+            since = datetime.fromtimestamp(since_ms / 1000, UTC)
     return Holder(_text(host), pid, _text(program), _text(note), since, left_ms / 1000)
 
 

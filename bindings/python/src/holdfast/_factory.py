@@ -1,11 +1,9 @@
 # SPDX-License-Identifier: MIT
 """Makes locks from names and options."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from datetime import tzinfo
-from typing import Any, Optional, TypedDict, Union, overload
+from typing import Any, TypedDict, Unpack, overload
 
 from ._all import MultiLock
 from ._attached import AttachedLock
@@ -31,32 +29,31 @@ from ._options import (
     zone_name,
 )
 from ._request import Request, Requester, encode_request
-from ._typing import Unpack
 from ._wait import Names, WaitOptions, wait, wait_async
 
 Namer = Callable[..., Name]
-Members = Union[Lock, Name, Iterable[Union[Lock, Name]]]
+Members = Lock | Name | Iterable[Lock | Name]
 
 
 class Options(TypedDict, total=False):
     """The keyword arguments that every kind of lock takes, for type checkers. `Store.lock()` describes each one."""
 
-    timeout: Optional[Seconds]
-    lease: Optional[Seconds]
-    max_hold: Optional[Seconds]
-    min_hold: Optional[Seconds]
+    timeout: Seconds | None
+    lease: Seconds | None
+    max_hold: Seconds | None
+    min_hold: Seconds | None
     fair: bool
-    note: Optional[str]
-    on_lost: Optional[OnLost]
+    note: str | None
+    on_lost: OnLost | None
 
 
 class _OnceOptions(Options, total=False):
-    keep: Optional[Seconds]
-    tries: Optional[int]
-    every: Union[str, Seconds, None]
-    zone: Union[str, tzinfo, None]
+    keep: Seconds | None
+    tries: int | None
+    every: str | Seconds | None
+    zone: str | tzinfo | None
     offset: Seconds
-    period: Optional[str]
+    period: str | None
     force: bool
 
 
@@ -70,9 +67,7 @@ class Factory:
     def lock(self, name: Name, *, reentrant: bool = False, **options: Unpack[Options]) -> Lock: ...
     @overload
     def lock(self, name: Namer, *, reentrant: bool = False, **options: Unpack[Options]) -> PerCall: ...
-    def lock(
-        self, name: Union[Name, Namer], *, reentrant: bool = False, **options: Unpack[Options]
-    ) -> Union[Lock, PerCall]:
+    def lock(self, name: Name | Namer, *, reentrant: bool = False, **options: Unpack[Options]) -> Lock | PerCall:
         """Return a mutex, which has one holder at a time. This call does not acquire it.
 
         Use the `Lock` in `with` or `async with`, as a decorator, or through its methods. Times are seconds or
@@ -108,9 +103,7 @@ class Factory:
     def fair(self, name: Name, *, reentrant: bool = False, **options: Unpack[Options]) -> Lock: ...
     @overload
     def fair(self, name: Namer, *, reentrant: bool = False, **options: Unpack[Options]) -> PerCall: ...
-    def fair(
-        self, name: Union[Name, Namer], *, reentrant: bool = False, **options: Unpack[Options]
-    ) -> Union[Lock, PerCall]:
+    def fair(self, name: Name | Namer, *, reentrant: bool = False, **options: Unpack[Options]) -> Lock | PerCall:
         """Return a mutex that serves its waiters in the order of their arrival.
 
         This is `lock()` with `fair=True`. `name`, `reentrant` and the `options` are those of `lock()`.
@@ -124,9 +117,7 @@ class Factory:
     def reader(self, name: Name, *, reentrant: bool = False, **options: Unpack[Options]) -> Lock: ...
     @overload
     def reader(self, name: Namer, *, reentrant: bool = False, **options: Unpack[Options]) -> PerCall: ...
-    def reader(
-        self, name: Union[Name, Namer], *, reentrant: bool = False, **options: Unpack[Options]
-    ) -> Union[Lock, PerCall]:
+    def reader(self, name: Name | Namer, *, reentrant: bool = False, **options: Unpack[Options]) -> Lock | PerCall:
         """Return the read lock of `name`, which admits many readers or one writer.
 
         A reader has no stamp, so it cannot be guarded. `reentrant` and the `options` are those of `lock()`.
@@ -148,9 +139,7 @@ class Factory:
     def writer(self, name: Name, *, reentrant: bool = False, **options: Unpack[Options]) -> Lock: ...
     @overload
     def writer(self, name: Namer, *, reentrant: bool = False, **options: Unpack[Options]) -> PerCall: ...
-    def writer(
-        self, name: Union[Name, Namer], *, reentrant: bool = False, **options: Unpack[Options]
-    ) -> Union[Lock, PerCall]:
+    def writer(self, name: Name | Namer, *, reentrant: bool = False, **options: Unpack[Options]) -> Lock | PerCall:
         """Return the write lock of `name`, which excludes all readers and all other writers.
 
         `Lock.downgrade()` turns a held write lock into a read lock. A reader cannot become a writer, and must release
@@ -163,8 +152,8 @@ class Factory:
     @overload
     def semaphore(self, name: Namer, limit: int, *, weight: int = 1, **options: Unpack[Options]) -> PerCall: ...
     def semaphore(
-        self, name: Union[Name, Namer], limit: int, *, weight: int = 1, **options: Unpack[Options]
-    ) -> Union[Lock, PerCall]:
+        self, name: Name | Namer, limit: int, *, weight: int = 1, **options: Unpack[Options]
+    ) -> Lock | PerCall:
         """Return a semaphore, whose holders together have at most `limit` permits.
 
         A semaphore is never reentrant, so each acquire takes further permits. It has no stamp, so it cannot be guarded.
@@ -180,16 +169,12 @@ class Factory:
         )
 
     @overload
-    def all(
-        self, *locks: Members, timeout: Optional[Seconds] = None, on_lost: Optional[OnLost] = None
-    ) -> MultiLock: ...
+    def all(self, *locks: Members, timeout: Seconds | None = None, on_lost: OnLost | None = None) -> MultiLock: ...
     @overload
     def all(
-        self, *locks: Callable[..., Members], timeout: Optional[Seconds] = None, on_lost: Optional[OnLost] = None
+        self, *locks: Callable[..., Members], timeout: Seconds | None = None, on_lost: OnLost | None = None
     ) -> PerCall: ...
-    def all(
-        self, *locks: Any, timeout: Optional[Seconds] = None, on_lost: Optional[OnLost] = None
-    ) -> Union[MultiLock, PerCall]:
+    def all(self, *locks: Any, timeout: Seconds | None = None, on_lost: OnLost | None = None) -> MultiLock | PerCall:
         """Return a `MultiLock`, which acquires all of several locks or none of them.
 
         It holds some of the locks for at most one server timeout while it waits for the others, so two callers cannot
@@ -215,27 +200,27 @@ class Factory:
         return MultiLock(members, timeout_ms(timeout, shortest_ms), on_lost)
 
     @overload
-    def once(self, name: Name, *, request: Optional[Request] = None, **options: Unpack[_OnceOptions]) -> Once: ...
+    def once(self, name: Name, *, request: Request | None = None, **options: Unpack[_OnceOptions]) -> Once: ...
     @overload
     def once(
-        self, name: Namer, *, request: Union[Request, Requester, None] = None, **options: Unpack[_OnceOptions]
+        self, name: Namer, *, request: Request | Requester | None = None, **options: Unpack[_OnceOptions]
     ) -> PerCall: ...
     @overload
     def once(self, name: Name, *, request: Requester, **options: Unpack[_OnceOptions]) -> PerCall: ...
     def once(
         self,
-        name: Union[Name, Namer],
+        name: Name | Namer,
         *,
-        request: Union[Request, Requester, None] = None,
-        keep: Optional[Seconds] = None,
-        tries: Optional[int] = None,
-        every: Union[str, Seconds, None] = None,
-        zone: Union[str, tzinfo, None] = None,
+        request: Request | Requester | None = None,
+        keep: Seconds | None = None,
+        tries: int | None = None,
+        every: str | Seconds | None = None,
+        zone: str | tzinfo | None = None,
         offset: Seconds = 0,
-        period: Optional[str] = None,
+        period: str | None = None,
         force: bool = False,
         **options: Unpack[Options],
-    ) -> Union[Once, PerCall]:
+    ) -> Once | PerCall:
         """Return a `Once`: a context manager and decorator for work that is to be done once.
 
             with holdfast.once("charge:1001", keep=30 * 86400, request={"cents": 3477}) as job:

@@ -2,7 +2,8 @@
 """Follows the holders of a name."""
 
 from collections.abc import AsyncIterator, Iterator
-from typing import NamedTuple, Optional
+from typing import NamedTuple
+lazy import asyncio
 
 from . import _aio, _green
 from ._connection import Connection
@@ -23,7 +24,7 @@ class LockState(NamedTuple):
     claims: tuple[str, ...] = ()  # their ids, which differ for each acquire
 
     @property
-    def holder(self) -> Optional[Holder]:
+    def holder(self) -> Holder | None:
         """The first of the holders, or None if there is none."""
         return self.holders[0] if self.holders else None
 
@@ -44,8 +45,6 @@ class LockStates:
             _green.sleep(self._interval)
 
     async def __aiter__(self) -> AsyncIterator[LockState]:
-        import asyncio
-
         last = None
         while True:
             if _differs(state := await asyncio.to_thread(self._look), last):
@@ -60,5 +59,5 @@ class LockStates:
         return LockState(True, tuple(parse_holder(holder) for _, holder in grants), tuple(claim for claim, _ in grants))
 
 
-def _differs(state: LockState, last: Optional[LockState]) -> bool:
+def _differs(state: LockState, last: LockState | None) -> bool:
     return last is None or (state.known, set(state.claims)) != (last.known, set(last.claims))

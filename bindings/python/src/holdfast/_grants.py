@@ -1,10 +1,8 @@
 # SPDX-License-Identifier: MIT
 """Tracks which caller holds what through a lock object."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
-from typing import Any, Optional, Union
+from typing import Any
 from weakref import WeakSet
 
 from ._caller import Block, Caller, is_registered, register
@@ -14,7 +12,7 @@ from ._native import Claim
 from ._options import Spec, now_ms
 from ._shared_list import SharedList
 
-Address = tuple[Union[Connection, DefaultConnection], Spec]
+Address = tuple[Connection | DefaultConnection, Spec]
 Target = tuple[Connection, Spec]
 
 # The library counts max_hold from before its request, and takes 1 % off for the drift of the clocks.
@@ -85,7 +83,7 @@ class Grant:
         return sum(watch.event._sightings for grant in (self, *self.parts) for watch in grant.watches)
 
 
-Level = tuple[Optional[Grant], int, Optional[Block[Grant]]]  # what a call enters or leaves: grant, depth and block
+Level = tuple[Grant | None, int, Block[Grant] | None]  # what a call enters or leaves: grant, depth and block
 Journal = list[Level]
 
 
@@ -100,17 +98,17 @@ class Grants(SharedList[Grant]):
         self.append(grant)
 
     def held(self) -> list[Grant]:
-        return [grant for grant in self.snapshot() if grant.is_held()]
+        return [grant for grant in self.copy() if grant.is_held()]
 
     def owned_by(self, runner: object) -> Grant | None:
-        for grant in reversed(self.snapshot()):
+        for grant in reversed(self.copy()):
             if grant.owner.continues_in(runner) and grant.is_held():
                 return grant
         return None
 
     def inherited(self) -> Grant | None:
         """The grant of the caller that started this task or thread."""
-        for grant in reversed(self.snapshot()):
+        for grant in reversed(self.copy()):
             if grant.owner.is_registered() and grant.is_held() and not is_registered(grant):
                 return grant
         return None
@@ -135,6 +133,6 @@ class Grants(SharedList[Grant]):
 
     def note_rival(self, runner: object) -> None:
         """Code that has found the lock busy or lost is no helper of its holders. Its context notes their grants."""
-        for grant in self.snapshot():
+        for grant in self.copy():
             if not is_registered(grant) and not grant.owner.continues_in(runner):
                 register(grant)

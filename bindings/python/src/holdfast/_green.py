@@ -5,8 +5,6 @@ A hub of gevent watches a client's descriptor while it has calls in progress, as
 one reader per descriptor and no wake-up from another thread, so its greenlets poll.
 """
 
-from __future__ import annotations
-
 import sys
 import time
 from collections.abc import Callable, Iterator

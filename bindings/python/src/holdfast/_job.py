@@ -1,11 +1,8 @@
 # SPDX-License-Identifier: MIT
 """One attempt at work that is done once."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from typing import Optional
 
 from . import _call, _late_mark, _records, _result, _whole
 from ._caller import Caller
@@ -77,7 +74,7 @@ class Job(_result.Outcome, Stamped):
         return self._lock.name
 
     @property
-    def period(self) -> Optional[str]:
+    def period(self) -> str | None:
         """With `every`, the label of this run's period, such as "2026-03-29" for a day. Without it, None."""
         period = self._lock.claim.period
         return period[0] if period else None

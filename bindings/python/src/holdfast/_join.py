@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """A lock that joins an open transaction, and ends with it."""
 
-from __future__ import annotations
-
 from collections.abc import Coroutine, Iterable, Sequence
 from typing import Any, NamedTuple, Protocol
 
@@ -15,6 +13,7 @@ from ._guards.transactions.steps import Flow
 from ._guards.transactions.waits import DEFAULT_WAIT_MS, limit_of
 from ._metrics.meter import Meter
 from ._options import FOREVER, Seconds, timeout_ms
+lazy from ._guards.support.shield import ENTRY_PATIENCE, finish
 
 
 class Joinable(Protocol):
@@ -207,8 +206,6 @@ async def _guard(flow: Flow, lock: Joinable, stamps: list[str], new: Hold | None
     if new:
         new.note_stamps()
     if awaited:
-        from ._guards.support.shield import ENTRY_PATIENCE, finish
-
         await finish(flow.join(lock, stamps, new), ENTRY_PATIENCE)
     else:
         await flow.join(lock, stamps, new)

@@ -4,28 +4,27 @@
 White space marks the last two, so that other readers see the plain JSON that every release has written for them.
 """
 
-from __future__ import annotations
-
 import functools
 import os
 import re
 from collections.abc import Callable, Iterable, Iterator
 from datetime import date, datetime, time
 from typing import Any
+lazy import json
+lazy from decimal import Decimal
+lazy from uuid import UUID
 
 _Hook = Callable[[dict[Any, Any]], object]
 
 _SAFE_INTEGER_MAX = 2**53 - 1  # readers that parse numbers as doubles may change a larger one
 _SCALAR = r"-?\d[\d.e+-]*|true|false|null"
 _SCALAR_KEY = rf'(?<=[{{,])"({_SCALAR})"\t:'  # a JSON string cannot contain a tab
+_STRING_OR_BRACKET = r'"(?:[^"\\]++|\\.)*+"|[\[\]]'
 
 
 @functools.cache
 def _types() -> dict[str, Any]:
     """A value of these types is stored as an object with this one key. A datetime is a date too, so it comes first."""
-    from decimal import Decimal
-    from uuid import UUID
-
     return {f"holdfast:{kind.__name__.lower()}": kind for kind in (UUID, Decimal, datetime, date, time)}
 
 
@@ -52,8 +51,6 @@ def _from_object(members: dict[str, Any]) -> object:
 
 @functools.cache
 def _plain_encoder() -> Callable[[object], str]:
-    import json
-
     return json.JSONEncoder(ensure_ascii=False, separators=(",", ":")).encode
 
 
@@ -122,23 +119,17 @@ def write(value: object) -> tuple[str, bool]:
 
 
 def read(text: str, is_typed: bool) -> Any:
-    import json
-
     hook: _Hook | None = _from_object if is_typed else None
     if "\t" in text:
         text, hook = _with_scalar_keys(text, hook)
     if "[ " not in text:
         return json.loads(text, object_hook=hook)
-    decoder: Any = json.JSONDecoder(object_hook=hook)
-    decoder.parse_array = functools.partial(_read_array, decoder.parse_array)
-    decoder.scan_once = vars(json)["scanner"].py_make_scanner(decoder)  # the native scanner ignores parse_array
-    return decoder.decode(text)
+    kinds = _kinds_of_arrays(text)
+    return json.loads(text, object_hook=hook, array_hook=lambda values: next(kinds)(values))
 
 
 def _with_scalar_keys(text: str, finish: _Hook | None) -> tuple[str, _Hook]:
     """The parser drops white space. So each marked key gets a random prefix, by which the returned hook knows it."""
-    import json
-
     prefix = os.urandom(16).hex()
 
     def restore(key: str) -> object:
@@ -151,10 +142,17 @@ def _with_scalar_keys(text: str, finish: _Hook | None) -> tuple[str, _Hook]:
     return re.sub(_SCALAR_KEY, rf'"{prefix}\1":', text), hook
 
 
-def _read_array(parse: Callable[..., Any], position: tuple[str, int], scan: object) -> tuple[object, int]:
-    """A tuple has one space after its opening bracket. A pretty printer also puts one before the closing bracket."""
-    text, start = position
-    values, end = parse(position, scan)
-    opens_as_tuple = text[start] == " " and not text[start + 1].isspace()
-    is_padded = bool(values) and text[end - 2].isspace()
-    return tuple(values) if opens_as_tuple and not is_padded else values, end
+def _kinds_of_arrays(text: str) -> Iterator[type]:
+    """Yield tuple or list for each array, in the order in which they end.
+
+    A tuple has one space after its opening bracket. A pretty printer also puts one before the closing bracket.
+    """
+    starts = []
+    for token in re.finditer(_STRING_OR_BRACKET, text):
+        if token[0] == "[":
+            starts.append(token.end())
+        elif token[0] == "]":
+            start, end = starts.pop(), token.start()
+            opens_as_tuple = text[start] == " " and not text[start + 1].isspace()
+            is_padded = end > start + 1 and text[end - 1].isspace()
+            yield tuple if opens_as_tuple and not is_padded else list

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """Waits for a mark that the store has not confirmed. The library tries again, but only while this process lives."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager, contextmanager
 
@@ -41,5 +39,5 @@ async def awaiting_async(claim: Claim, patience_ms: int) -> AsyncIterator[None]:
 def _check(claim: Claim, failure: StoreError) -> None:
     try:
         claim.check_retried_release()
-    except (InvalidArgument, StoreError):  # there was no retry, or none has succeeded
+    except InvalidArgument, StoreError:  # there was no retry, or none has succeeded
         raise failure from None

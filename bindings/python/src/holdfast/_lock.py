@@ -1,14 +1,12 @@
 # SPDX-License-Identifier: MIT
 """The public methods of the lock object. Its base classes do the work."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Coroutine, Iterable, Sequence
-from typing import Any, Optional
+from typing import Any, Self
 
 from . import _aio, _claims, _join, _plain
 from ._caller import Caller, runner
-from ._decorator import Function, decorate, refuse_template
+from ._decorator import decorate, refuse_template
 from ._errors import Busy, Unsupported
 from ._grants import Address, Journal
 from ._guarded import guarded
@@ -19,7 +17,6 @@ from ._lock_transaction import TransactionalLock
 from ._loss import LostEvent
 from ._options import Seconds, duration_ms
 from ._transaction import Refresh, Transaction
-from ._typing import Self
 
 OnLost = Callable[["Lock"], object]
 
@@ -139,7 +136,7 @@ class Lock(TransactionalLock):
     @property
     def held(self) -> bool:
         """Whether any caller holds the lock through this object, and has not lost it. Reading it sends no request."""
-        grants = [self._bound] if self._bound else self._grants.snapshot()
+        grants = [self._bound] if self._bound else self._grants.copy()
         return any(grant.is_held() and not grant.is_lost() for grant in grants)
 
     def owned(self) -> bool:
@@ -167,7 +164,7 @@ class Lock(TransactionalLock):
             for connection, spec in self._resolve()
         )
 
-    def acquire(self, blocking: bool = True, timeout: Optional[Seconds] = -1) -> bool:
+    def acquire(self, blocking: bool = True, timeout: Seconds | None = -1) -> bool:
         """Acquire the lock and return True, or return False if it stays busy. You must call `release()` after True.
 
         Args:
@@ -211,7 +208,7 @@ class Lock(TransactionalLock):
 
     # The next two are plain functions, so that they see the calling task and not one that wait_for() creates.
 
-    def acquire_async(self, blocking: bool = True, timeout: Optional[Seconds] = -1) -> Coroutine[Any, Any, bool]:
+    def acquire_async(self, blocking: bool = True, timeout: Seconds | None = -1) -> Coroutine[Any, Any, bool]:
         """Like `acquire()`, for asyncio, with the same `blocking` and `timeout`.
 
         If the call is cancelled, the caller neither holds the lock nor stays in its queue.
@@ -237,7 +234,7 @@ class Lock(TransactionalLock):
 
         return release()
 
-    def renew(self, lease: Optional[Seconds] = None) -> None:
+    def renew(self, lease: Seconds | None = None) -> None:
         """Extend the grant, so that it lasts for `lease` from now. The default is the lock's own lease.
 
         Only a lock with a fixed lease, or one from `attach()`, needs this call. It never shortens a grant: if 50 s are
@@ -269,7 +266,7 @@ class Lock(TransactionalLock):
         grant.targets = [(connection, spec._replace(kind="reader"))]
         grant.claims[0].downgrade()
 
-    def detach(self, lease: Optional[Seconds] = None) -> str:
+    def detach(self, lease: Seconds | None = None) -> str:
         """Turn the grant into a token, and return it. Another process can pass that text to `attach()`.
 
         The grant then outlives this process, and is no longer renewed. This object no longer holds it, so the end of a
@@ -297,9 +294,9 @@ class Lock(TransactionalLock):
         db: Any,
         *,
         refresh: Refresh = (),
-        timeout: Optional[Seconds] = None,
-        within: Optional[Seconds] = None,
-        retries: Optional[int] = None,
+        timeout: Seconds | None = None,
+        within: Seconds | None = None,
+        retries: int | None = None,
     ) -> Transaction[Self]:
         """Return a `Transaction`: a context manager and decorator that runs a guarded transaction under this lock.
 
@@ -351,8 +348,8 @@ class Lock(TransactionalLock):
         db: Any,
         *,
         refresh: Iterable[object] = (),
-        timeout: Optional[Seconds] = None,
-        within: Optional[Seconds] = None,
+        timeout: Seconds | None = None,
+        within: Seconds | None = None,
     ) -> Lock:
         """Acquire the lock and run the guard inside a transaction that is already open. Return the held lock.
 
@@ -392,8 +389,8 @@ class Lock(TransactionalLock):
         db: Any,
         *,
         refresh: Iterable[object] = (),
-        timeout: Optional[Seconds] = None,
-        within: Optional[Seconds] = None,
+        timeout: Seconds | None = None,
+        within: Seconds | None = None,
     ) -> Coroutine[Any, Any, Lock]:
         """Like `join()`, for asyncio, with the same `refresh`, `timeout` and `within`.
 
@@ -401,7 +398,7 @@ class Lock(TransactionalLock):
         """
         return _join.start(self, db, refresh, timeout, within, awaited=True)
 
-    def __call__(self, function: Function) -> Function:
+    def __call__[Function: Callable[..., Any]](self, function: Function) -> Function:
         """Decorate `function`, which may be a coroutine function, so that each call holds the lock. See `PerCall`."""
         refuse_template(function, self.name)
         return decorate(function, lambda arguments: self)

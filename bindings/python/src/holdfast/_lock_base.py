@@ -5,12 +5,10 @@ Each acquire has its own handle of the C library. So threads and tasks that shar
 one wait can be cancelled without the others. Re-entry and `all` are written in Python, because tasks need them too.
 """
 
-from __future__ import annotations
-
 import sys
 import threading
 from collections.abc import Callable, Sequence
-from typing import Any, Optional
+from typing import Any, Self
 from weakref import WeakValueDictionary
 
 from . import _claims, _deadlock, _loss, _nested, _pins, _plain
@@ -24,7 +22,6 @@ from ._loss import LostEvent, Watch
 from ._metrics.meter import Meter
 from ._native import Claim
 from ._options import FOREVER, Seconds, Spec, decode_name, timeout_ms
-from ._typing import Self
 
 Scheduler = Callable[[Callable[[], object]], Callable[[], None]]
 
@@ -72,7 +69,7 @@ class LockBase(Stamped):
     """The state of a lock object, its with statement, and the steps behind the public methods of `Lock`."""
 
     def __init__(
-        self, targets: Sequence[Address], wait_ms: int, on_lost: Optional[Callable[[Any], object]], reentrant: bool
+        self, targets: Sequence[Address], wait_ms: int, on_lost: Callable[[Any], object] | None, reentrant: bool
     ) -> None:
         if on_lost is not None and not callable(on_lost):
             raise TypeError(f"on_lost must be callable, not {type(on_lost).__name__}")
@@ -105,14 +102,14 @@ class LockBase(Stamped):
         return self._bind(grant) if caller.pooled and caller.generator else self
 
     @guarded(_finish_exit)
-    def __exit__(self, journal: Journal, kind: object, error: Optional[BaseException], traceback: object, /) -> None:
+    def __exit__(self, journal: Journal, kind: object, error: BaseException | None, traceback: object, /) -> None:
         self._exit(self._close_block(self._blocks.take(sys._getframe(), journal), journal), error)
 
     async def __aenter__(self) -> Self:
         _plain.watch(await self._acquire_async(Caller().register(), self._wait_ms, pin=False))
         return self
 
-    async def __aexit__(self, kind: object, error: Optional[BaseException], traceback: object) -> None:
+    async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
         await self._exit_async(self._close_block(self._blocks.take(sys._getframe(), object()), []), error)
 
     # Acquiring
@@ -368,7 +365,7 @@ class LockBase(Stamped):
     def _event_for(self, grant: Grant) -> LostEvent:
         """A sole holder takes over the idle event, which the application may have read before the acquire."""
         event = self._idle_event
-        if event is None or self._grants.snapshot()[:1] != [grant]:
+        if event is None or self._grants.copy()[:1] != [grant]:
             return LostEvent()
         self._idle_event = None
         event.clear()

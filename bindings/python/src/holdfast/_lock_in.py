@@ -1,15 +1,14 @@
 # SPDX-License-Identifier: MIT
 """A lock that belongs to its transaction."""
 
-from __future__ import annotations
-
 import logging
 import sys
 from collections.abc import Callable, Coroutine, Generator, Iterable, Sequence
 from contextlib import AbstractContextManager, suppress
 from opcode import opmap
 from types import FrameType
-from typing import Any, Optional
+from typing import Any
+lazy import asyncio
 
 from . import _aio
 from ._caller import Caller
@@ -22,11 +21,10 @@ from ._guards.transactions.steps import Flow
 from ._guards.transactions.waits import limit_of
 from ._metrics.process import this_process
 from ._options import Name, Seconds, encode_name, unreserved
+lazy from ._guards.support.shield import ENTRY_PATIENCE, EXIT_PATIENCE, finish
 
 _NAME_MAX = 1024
-# What a with statement runs after its expression, up to Python 3.10, up to 3.13, and since then.
-_ENTERS = {opmap.get(name) for name in ("SETUP_WITH", "BEFORE_WITH")}
-_ENTERS_AFTER_COPY = opmap.get("COPY"), opmap.get("LOAD_SPECIAL")
+_ENTERS = opmap["COPY"], opmap["LOAD_SPECIAL"]  # what a with statement runs after its expression
 
 log = logging.getLogger("holdfast")
 
@@ -35,8 +33,8 @@ def lock_in(
     db: Any,
     *names: Name,
     refresh: Iterable[object] = (),
-    within: Optional[Seconds] = None,
-    connect: Optional[Callable[[], Any]] = None,
+    within: Seconds | None = None,
+    connect: Callable[[], Any] | None = None,
 ) -> AbstractContextManager[None]:
     """Lock these names in your database, until the open transaction ends.
 
@@ -95,8 +93,8 @@ def lock_in_async(
     db: Any,
     *names: Name,
     refresh: Iterable[object] = (),
-    within: Optional[Seconds] = None,
-    connect: Optional[Callable[[], Any]] = None,
+    within: Seconds | None = None,
+    connect: Callable[[], Any] | None = None,
 ) -> _Pending:
     """Like `lock_in()`, for asyncio, with the same `names`, `refresh` and `within`. Use await or async with.
 
@@ -141,7 +139,7 @@ def _goes_to_with(frame: FrameType | None) -> bool:
         code = frame.f_code.co_code
         following = tuple(op for op in code[frame.f_lasti + 2 : frame.f_lasti + 32 : 2] if op)  # 0 is an inline cache
         if following[:1] != (opmap["RETURN_VALUE"],):
-            return bool(following) and (following[0] in _ENTERS or following[:2] == _ENTERS_AFTER_COPY)
+            return following[:2] == _ENTERS
         frame = frame.f_back
     return False
 
@@ -181,10 +179,8 @@ class _Pending(Coroutine[Any, Any, None]):
     """A coroutine that also works with async with, and that stops its caller if it is dropped unused."""
 
     def __init__(self, locking: Locking) -> None:
-        import asyncio
-
         self._locking, self._is_used = locking, False
-        self._task, self._current_task = asyncio.current_task(), asyncio.current_task  # __del__ cannot import
+        self._task = asyncio.current_task()
         self._coroutine: Coroutine[Any, Any, None] | None = None
 
     def _start(self, for_block: bool) -> Coroutine[Any, Any, None]:
@@ -193,8 +189,6 @@ class _Pending(Coroutine[Any, Any, None]):
         return self._take(for_block)
 
     async def _take(self, for_block: bool) -> None:
-        from ._guards.support.shield import ENTRY_PATIENCE, finish
-
         try:
             await finish(self._locking.take(for_block), ENTRY_PATIENCE)
         except GeneratorExit:
@@ -207,7 +201,7 @@ class _Pending(Coroutine[Any, Any, None]):
         self._coroutine = self._coroutine or self._start(for_block=False)
         return self._coroutine
 
-    def __await__(self) -> Generator[Any, Any, None]:
+    def __await__(self) -> Generator[Any, Any]:
         return self._started().__await__()
 
     def send(self, value: object) -> Any:
@@ -223,8 +217,6 @@ class _Pending(Coroutine[Any, Any, None]):
         await self._start(for_block=True)
 
     async def __aexit__(self, kind: object, *_: object) -> None:
-        from ._guards.support.shield import EXIT_PATIENCE, finish
-
         leaving = self._locking.leave(has_succeeded=kind is None)
         await (finish(leaving, EXIT_PATIENCE) if self._locking.may_send_at_end else leaving)
 
@@ -234,5 +226,5 @@ class _Pending(Coroutine[Any, Any, None]):
         text = f"lock_in_async() of {self._locking.name!r} was never awaited, so it has locked nothing; write await"
         log.error("%s", text)
         with suppress(RuntimeError):  # this thread has no event loop
-            if self._task and self._task is self._current_task():
+            if self._task and self._task is asyncio.current_task():
                 self._task.cancel(text)

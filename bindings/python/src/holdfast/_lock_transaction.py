@@ -1,11 +1,9 @@
 # SPDX-License-Identifier: MIT
 """Holds a lock around a guarded transaction."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, asynccontextmanager, contextmanager, nullcontext
-from typing import Any
+from typing import Any, Self
 
 from . import _claims, _join
 from ._caller import Caller, runner
@@ -15,7 +13,7 @@ from ._guarded import guarded
 from ._guards.transactions.scopes import Guarded
 from ._guards.transactions.steps import Flow, refuse_open
 from ._lock_base import LockBase, undo_entry
-from ._typing import Self
+lazy from ._guards.support.shield import Shielded
 
 Inner = Callable[[Flow, Any, Sequence[str]], AbstractContextManager[Any]]  # takes the held lock and its stamps
 
@@ -33,8 +31,6 @@ class TransactionalLock(LockBase):
 
     @asynccontextmanager
     async def _begin_async(self, flow: Flow) -> AsyncIterator[Any]:
-        from ._guards.support.shield import Shielded
-
         await flow.require_idle(may_ask=False)
         async with self._around_transaction_async(flow) as (lock, stamps), Shielded(Guarded(flow, lock, stamps)):
             yield lock

@@ -4,13 +4,11 @@
 Where gevent or eventlet has patched `threading`, that thread is a greenlet, and it polls.
 """
 
-from __future__ import annotations
-
 import contextvars
 import os
 import threading
 from collections.abc import Callable, Coroutine, Sequence
-from typing import Optional
+lazy import asyncio
 
 from . import _aio, _green
 from ._claims import log
@@ -58,7 +56,7 @@ class LostEvent(threading.Event):
         for wake in list(self._wakers):
             wake()
 
-    def wait(self, timeout: Optional[float] = None) -> bool:
+    def wait(self, timeout: float | None = None) -> bool:
         """Wait until the lock is lost, and return True. If `timeout` seconds pass first, return False."""
         if not _green.library():
             return self.is_set() or self._sighted(super().wait(timeout)) or self.is_set()
@@ -69,8 +67,6 @@ class LostEvent(threading.Event):
 
     async def wait_async(self) -> None:
         """Wait until the lock is lost, without blocking the event loop."""
-        import asyncio
-
         loop, woken = _aio.require_loop(), asyncio.Event()
 
         def wake() -> None:
@@ -123,8 +119,6 @@ def in_new_thread(callback: Callable[[], object]) -> Callable[[], None]:
 
     def call() -> None:
         if isinstance(result := callback(), Coroutine):
-            import asyncio
-
             asyncio.run(result)
 
     # Each callback has its own thread, so that one that blocks delays no other report.
@@ -132,8 +126,6 @@ def in_new_thread(callback: Callable[[], object]) -> Callable[[], None]:
 
 
 def in_this_loop(callback: Callable[[], object]) -> Callable[[], None]:
-    import asyncio
-
     loop, context = asyncio.get_running_loop(), contextvars.copy_context()
 
     def call() -> None:

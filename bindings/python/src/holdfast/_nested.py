@@ -5,11 +5,10 @@ Such a reader cannot queue behind a writer, because that writer waits for the ou
 shares the outer claim. Any other lock shares a claim that the caller's transaction has kept.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from contextlib import suppress
+lazy import signal
 
 from . import _claims, _deadlock, _plain, _share, _system
 from ._caller import runner
@@ -132,8 +131,6 @@ def _holder_waits_for_us(connection: Connection, spec: Spec) -> bool:
 
 
 def _ignores_interrupt(pid: int) -> bool:
-    import signal
-
     return bool(int(_status(pid)[b"SigIgn"], 16) >> (signal.SIGINT - 1) & 1)
 
 

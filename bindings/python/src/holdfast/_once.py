@@ -1,18 +1,16 @@
 # SPDX-License-Identifier: MIT
 """Work that is done once."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterator, Sequence
 from contextlib import AbstractContextManager, asynccontextmanager, contextmanager
 from functools import partial
 from types import FrameType
-from typing import Any, Optional, overload
+from typing import Any, overload
 
 from ._caller import Block, Blocks, Caller
 from ._claims import raise_unless_committed
-from ._decorator import Function, decorate, refuse_template
+from ._decorator import decorate, refuse_template
 from ._errors import Error, GaveUp, Mismatch, NotHeld, Unsupported
 from ._guarded import guarded
 from ._guards.support.blocking import complete
@@ -25,9 +23,7 @@ from ._lock import Lock, check_lock
 from ._metrics.meter import Meter
 from ._options import Seconds
 from ._transaction import Refresh, Transaction
-from ._typing import ParamSpec
-
-P = ParamSpec("P")
+lazy from ._guards.support.shield import Shielded
 
 
 def _undo_entry(once: Once, journal: list[Block[Job]]) -> None:
@@ -68,12 +64,12 @@ class Once:
     def transaction(
         self,
         db: Any,
-        lock: Optional[Lock] = None,
+        lock: Lock | None = None,
         *,
         refresh: Refresh = (),
-        timeout: Optional[Seconds] = None,
-        within: Optional[Seconds] = None,
-        retries: Optional[int] = None,
+        timeout: Seconds | None = None,
+        within: Seconds | None = None,
+        retries: int | None = None,
     ) -> Transaction[Job]:
         """Return a `Transaction` that commits the work together with its mark, and then marks the store too.
 
@@ -118,23 +114,23 @@ class Once:
 
     @guarded(_finish_exit)
     def __exit__(
-        self, journal: list[Block[Job]], kind: object, error: Optional[BaseException], traceback: object, /
+        self, journal: list[Block[Job]], kind: object, error: BaseException | None, traceback: object, /
     ) -> None:
         self._close_block(sys._getframe(), journal)._exit(error)
 
-    async def __aexit__(self, kind: object, error: Optional[BaseException], traceback: object) -> None:
+    async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
         await self._close_block(sys._getframe(), [])._exit_async(error)
 
     @overload
-    def __call__(
-        self, function: Callable[P, Coroutine[Any, Any, Optional[bytes]]]
+    def __call__[**P](
+        self, function: Callable[P, Coroutine[Any, Any, bytes | None]]
     ) -> Callable[P, Coroutine[Any, Any, bytes]]: ...
 
     @overload
-    def __call__(self, function: Callable[P, Optional[bytes]]) -> Callable[P, bytes]: ...
+    def __call__[**P](self, function: Callable[P, bytes | None]) -> Callable[P, bytes]: ...
 
     @overload
-    def __call__(self, function: Function) -> Function: ...
+    def __call__[Function: Callable[..., Any]](self, function: Function) -> Function: ...
 
     def __call__(self, function: Callable[..., Any]) -> Callable[..., object]:
         """Decorate `function`, so that it is not called if the work is done. See `PerCall`.
@@ -192,7 +188,7 @@ class _Form:
 
 
 def _scope(job: Job, flow: Flow, stamps: Sequence[str]) -> OnceInStore[Job]:
-    for grant in job._lock._grants.snapshot():
+    for grant in job._lock._grants.copy():
         grant.logs_loss = False
         flow.grants.append(grant)
     return OnceInStore(flow, job, job._mark(), [*stamps, *job._stamps()], job._least_keep_ms())
@@ -206,7 +202,7 @@ def _attempt(job: Job, flow: Flow, _lock: object, stamps: Sequence[str]) -> Iter
         try:
             with flow.keeping_alive():
                 job._enter(Caller().register())
-        except (GaveUp, Mismatch):  # the store does not know of a try that died after its commit
+        except GaveUp, Mismatch:  # the store does not know of a try that died after its commit
             if not complete(find_row(flow, job, job._mark())):
                 raise
         try:
@@ -225,15 +221,13 @@ def _attempt(job: Job, flow: Flow, _lock: object, stamps: Sequence[str]) -> Iter
 
 @asynccontextmanager
 async def _attempt_async(job: Job, flow: Flow, stamps: Sequence[str]) -> AsyncIterator[None]:
-    from ._guards.support.shield import Shielded
-
     job._lock._wait_ms = flow.limit_by(job._lock._wait_ms)
     committed = False
     try:
         try:
             async with flow.keeping_alive():
                 await job._enter_async(Caller().register())
-        except (GaveUp, Mismatch):
+        except GaveUp, Mismatch:
             if not await find_row(flow, job, job._mark()):
                 raise
         try:

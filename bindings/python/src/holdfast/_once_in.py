@@ -1,13 +1,11 @@
 # SPDX-License-Identifier: MIT
 """Work that is done once, by a row in the application's database alone."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, asynccontextmanager, closing
 from datetime import tzinfo
 from functools import partial
-from typing import Any, Literal, Optional, TypedDict, Union, overload
+from typing import Any, Literal, TypedDict, Unpack, overload
 
 from . import _result
 from ._decorator import PerCall, deferred, is_function, refuse_template
@@ -37,7 +35,7 @@ from ._options import (
 )
 from ._request import Request, Requester, encode_request
 from ._transaction import Refresh, Transaction
-from ._typing import Unpack
+lazy from ._guards.support.shield import Shielded
 
 _KEY_MAX = 2048
 
@@ -52,7 +50,7 @@ class DatabaseJob(_result.Outcome):
         period: With `every`, the label of this run's period, such as "2026-03-29" for a day. Without it, None.
     """
 
-    def __init__(self, name: bytes, period: Optional[Period]) -> None:
+    def __init__(self, name: bytes, period: Period | None) -> None:
         super().__init__()
         self._name = decode_name(name)
         self.period = period[0] if period else None
@@ -129,15 +127,11 @@ class _Form:
         return self._lock._around_transaction(flow, scope, [])
 
     def _begin_async(self, flow: Flow) -> AbstractAsyncContextManager[DatabaseJob]:
-        from ._guards.support.shield import Shielded
-
         scope = partial(self._scope, self._period())
         return self._locked_async(flow, self._lock, scope) if self._lock else Shielded(scope(flow, None, []))
 
     @asynccontextmanager
     async def _locked_async(self, flow: Flow, lock: Lock, scope: Callable[..., Any]) -> AsyncIterator[DatabaseJob]:
-        from ._guards.support.shield import Shielded
-
         await flow.end_reading()
         await flow.require_idle(may_ask=False, advice=COMMIT_ADVICE)
         async with lock._around_transaction_async(flow) as (held, stamps), Shielded(scope(flow, held, stamps)) as job:
@@ -151,48 +145,48 @@ def _calendar(every: str | Seconds | None, zone: str | tzinfo | None, offset: Se
 
 
 class _Options(TypedDict, total=False):
-    keep: Optional[Seconds]
-    every: Union[str, Seconds, None]
-    zone: Union[str, tzinfo, None]
+    keep: Seconds | None
+    every: str | Seconds | None
+    zone: str | tzinfo | None
     offset: Seconds
-    period: Optional[str]
+    period: str | None
     refresh: Refresh
-    timeout: Optional[Seconds]
-    within: Optional[Seconds]
+    timeout: Seconds | None
+    within: Seconds | None
     commit: Literal[True]
-    retries: Optional[int]
+    retries: int | None
 
 
 @overload
 def once_in(
-    db: Any, key: Name, *, request: Optional[Request] = None, lock: Optional[Lock] = None, **options: Unpack[_Options]
+    db: Any, key: Name, *, request: Request | None = None, lock: Lock | None = None, **options: Unpack[_Options]
 ) -> Transaction[DatabaseJob]: ...
 @overload
 def once_in(
     db: Any,
-    key: Union[Name, Callable[..., Name]],
+    key: Name | Callable[..., Name],
     *,
-    request: Union[Request, Requester, None] = None,
-    lock: Union[Lock, Callable[..., Lock], None] = None,
+    request: Request | Requester | None = None,
+    lock: Lock | Callable[..., Lock] | None = None,
     **options: Unpack[_Options],
 ) -> PerCall: ...
 def once_in(
     db: Any,
-    key: Union[Name, Callable[..., Name]],
+    key: Name | Callable[..., Name],
     *,
-    request: Union[Request, Requester, None] = None,
-    keep: Optional[Seconds] = None,
-    every: Union[str, Seconds, None] = None,
-    zone: Union[str, tzinfo, None] = None,
+    request: Request | Requester | None = None,
+    keep: Seconds | None = None,
+    every: str | Seconds | None = None,
+    zone: str | tzinfo | None = None,
     offset: Seconds = 0,
-    period: Optional[str] = None,
+    period: str | None = None,
     refresh: Refresh = (),
-    timeout: Optional[Seconds] = None,
-    within: Optional[Seconds] = None,
-    commit: Optional[Literal[True]] = None,
-    lock: Union[Lock, Callable[..., Lock], None] = None,
-    retries: Optional[int] = None,
-) -> Union[Transaction[DatabaseJob], PerCall]:
+    timeout: Seconds | None = None,
+    within: Seconds | None = None,
+    commit: Literal[True] | None = None,
+    lock: Lock | Callable[..., Lock] | None = None,
+    retries: int | None = None,
+) -> Transaction[DatabaseJob] | PerCall:
     """Return a `Transaction`: a context manager and decorator for work in a database that commits only once.
 
         with holdfast.once_in(session, "order:1001", within=10) as job:

@@ -1,18 +1,16 @@
 # SPDX-License-Identifier: MIT
 """Converts names and times to the library's units."""
 
-from __future__ import annotations
-
 import math
 from contextlib import suppress
 from datetime import timedelta, timezone, tzinfo
-from typing import NamedTuple, Union
+from typing import NamedTuple
 
 from ._errors import InvalidArgument
 from ._native import steady_ns
 
-Name = Union[str, bytes]
-Seconds = Union[float, timedelta]
+Name = str | bytes
+Seconds = float | timedelta
 
 FOREVER = 2**63 - 1
 STORE_KEEP_MAX_MS = 366 * 86_400_000

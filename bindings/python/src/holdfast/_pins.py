@@ -5,8 +5,6 @@ The garbage collector must not end a critical section that has dropped its lock 
 its locks to expire, and must not run out of memory for that.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Sequence
 from contextlib import suppress
@@ -68,7 +66,7 @@ def _release_collected_parts() -> None:
 
 def _merge_lost(lock: Pinner) -> None:
     """Turn an owner's old lost grants into levels of one. If they were dropped, a late release would end a live one."""
-    over = [grant for grant in lock._grants.snapshot() if grant.pinned and not grant.is_part and _is_over(grant)]
+    over = [grant for grant in lock._grants.copy() if grant.pinned and not grant.is_part and _is_over(grant)]
     heirs: dict[object, Grant] = {}
     for grant in reversed(over[:-_RECENT]):
         heir = heirs.setdefault(None if grant.owner.has_ended() else grant.owner.runner, grant)

@@ -5,8 +5,6 @@ A transaction that writes under the lock gets a share of its claims, so the rele
 that transaction has ended. A lock under which nothing is written is released at once.
 """
 
-from __future__ import annotations
-
 import sys
 import threading
 from collections.abc import Callable, Iterator, Sequence

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """Reports the runs of periodic jobs that the library could not record."""
 
-from __future__ import annotations
-
 import atexit
 
 from . import _green

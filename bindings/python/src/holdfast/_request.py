@@ -1,14 +1,13 @@
 # SPDX-License-Identifier: MIT
 """The value to which a job's name is bound."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
-from typing import Any, Union
+from typing import Any
+lazy import json
 
 from ._json import to_object
 
-Request = Union[str, bytes, dict[Any, Any], list[Any]]
+Request = str | bytes | dict[Any, Any] | list[Any]
 Requester = Callable[..., Request]
 
 
@@ -18,7 +17,6 @@ def encode_request(request: Request | None) -> str | bytes | None:
         return request
     if not isinstance(request, (dict, list)):
         raise TypeError(f"a request must be str or bytes, or a dict or list, not {type(request).__name__}")
-    import json
 
     try:
         return json.dumps(_plain(request), sort_keys=True, separators=(",", ":"), default=to_object).encode()

@@ -5,8 +5,6 @@ Bytes are stored as they are, so the command and C share them. Anything else fol
 src/stores/formats.md describes the format, and tests/clients/vectors/results.json has examples.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from typing import Any
 

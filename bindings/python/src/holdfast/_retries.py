@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """The option `retries` of a transaction."""
 
-from __future__ import annotations
-
 import os
 
 from ._errors import InvalidArgument

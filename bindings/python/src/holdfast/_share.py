@@ -1,13 +1,11 @@
 # SPDX-License-Identifier: MIT
 """Lets several grants use one claim, as nested readers do. The last of them releases it."""
 
-from __future__ import annotations
-
+import threading
 from typing import Any, NoReturn, cast
 from weakref import WeakValueDictionary
 
 from ._errors import Unsupported
-from ._mutex import new_mutex
 from ._native import Claim
 
 
@@ -17,7 +15,7 @@ class _Users:
     def __init__(self, claim: Claim) -> None:
         self.claim = claim
         self.ids = {id(claim)}
-        self.mutex = new_mutex()
+        self.mutex = threading.RLock()
 
 
 _users_by_id: WeakValueDictionary[int, _Users] = WeakValueDictionary()

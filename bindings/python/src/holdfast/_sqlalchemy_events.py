@@ -4,8 +4,6 @@
 A request reads its user before it first calls Holdfast, so a listener that this call added would come too late.
 """
 
-from __future__ import annotations
-
 import sys
 from functools import cache
 from typing import Any

@@ -1,9 +1,8 @@
 # SPDX-License-Identifier: MIT
 """The store, which makes locks."""
 
-from __future__ import annotations
-
-from typing import Optional
+from typing import Self
+lazy import asyncio
 
 from . import _deadlock
 from ._connection import Connection
@@ -12,7 +11,6 @@ from ._factory import Factory
 from ._follow import LockStates
 from ._metrics.families import Metrics, metrics_of
 from ._options import Name, Seconds, duration_ms, encode_name
-from ._typing import Self
 
 
 class Store(Factory):
@@ -42,11 +40,11 @@ class Store(Factory):
 
     def __init__(
         self,
-        url: Optional[str] = None,
+        url: str | None = None,
         *,
-        note: Optional[str] = None,
-        watchdog: Optional[Seconds] = None,
-        server_timeout: Optional[Seconds] = None,
+        note: str | None = None,
+        watchdog: Seconds | None = None,
+        server_timeout: Seconds | None = None,
         lazy: bool = False,
         require_shared: bool = False,
     ) -> None:
@@ -64,7 +62,7 @@ class Store(Factory):
         self._connection.client()
         return self._connection.shown_url
 
-    def holder(self, name: Name) -> Optional[Holder]:
+    def holder(self, name: Name) -> Holder | None:
         """Ask the store who holds `name`, and return None if it is free. Of several holders, return the first."""
         holder = self._connection.client().holder(encode_name(name))
         return parse_holder(holder) if holder else None
@@ -108,6 +106,4 @@ class Store(Factory):
         return self
 
     async def __aexit__(self, *exception: object) -> None:
-        import asyncio
-
         await asyncio.to_thread(self.close)

@@ -1,22 +1,18 @@
 # SPDX-License-Identifier: MIT
 """All that the package does differently on Linux, macOS and Windows."""
 
-from __future__ import annotations
-
 import os
 import sys
 import threading
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
-from typing import TYPE_CHECKING
 from weakref import WeakValueDictionary, ref
+lazy from asyncio import AbstractEventLoop
+lazy from pathlib import Path
+lazy from urllib.parse import quote
 
 from ._errors import Unsupported
-
-if TYPE_CHECKING:
-    from asyncio import AbstractEventLoop
-    from pathlib import Path
 
 HAS_COMMAND = sys.platform == "linux"
 HAS_SQLITE_STORE = sys.platform != "win32"
@@ -28,8 +24,6 @@ _CHECK_SECONDS = 2  # how soon an idle thread notices that its reader is gone
 
 def new_test_store(folder: Path) -> str:
     """Return the URL of an empty store. Without SQLite it is in memory, and its name says in which process."""
-    from urllib.parse import quote
-
     if HAS_SQLITE_STORE:
         return f"sqlite://{quote(str(folder))}/locks.db"
     return f"{_TEST_STORE}{os.getpid()}-{os.urandom(8).hex()}"

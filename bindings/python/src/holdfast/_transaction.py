@@ -1,17 +1,15 @@
 # SPDX-License-Identifier: MIT
 """What `Lock.transaction()`, `Once.transaction()` and `once_in()` return."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Awaitable, Callable, Iterable
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from types import FrameType
-from typing import Any, Generic, NamedTuple, Optional, Protocol, TypeVar, Union, cast
+from typing import Any, NamedTuple, Protocol, cast
 
 from . import _aio, _green
 from ._caller import Block, Blocks, Caller
-from ._decorator import Arguments, Function, decorate, if_function
+from ._decorator import Arguments, decorate, if_function
 from ._errors import InvalidArgument, NotHeld, SerializationFailure, Stale
 from ._guarded import guarded
 from ._guards.support.blocking import complete
@@ -21,19 +19,17 @@ from ._metrics.meter import Meter
 from ._result import Outcome
 from ._retries import check_retries, pause_after
 
-T = TypeVar("T")
-T_co = TypeVar("T_co", covariant=True)
-Refresh = Union[Iterable[object], Callable[..., Iterable[object]]]
+Refresh = Iterable[object] | Callable[..., Iterable[object]]
 
 
-class Form(Protocol[T_co]):
+class Form[T](Protocol):
     """One kind of transaction."""
 
     _stores_result: bool
 
     def _meter(self) -> Meter: ...
-    def _begin(self, flow: Flow) -> AbstractContextManager[T_co]: ...
-    def _begin_async(self, flow: Flow) -> AbstractAsyncContextManager[T_co]: ...
+    def _begin(self, flow: Flow) -> AbstractContextManager[T]: ...
+    def _begin_async(self, flow: Flow) -> AbstractAsyncContextManager[T]: ...
     def _check(self, function: Any) -> None:
         """Raise if the name does not suit this decorated function."""
 
@@ -59,15 +55,14 @@ def _finish_exit(transaction: Transaction[Any], journal: list[Block[_Use]]) -> N
     _roll_back(transaction, journal)
 
 
-class Transaction(Generic[T]):
+class Transaction[T]:
     """A context manager and decorator that runs one transaction each time it is used. It also works with asyncio.
 
     `Lock.transaction()`, `Once.transaction()` and `once_in()` make one, and describe its options and exceptions. With
     the first, the with statement gives the lock. With the second it gives a `Job`, and with the third a `DatabaseJob`.
 
     If a task is cancelled during the commit, Holdfast gives the commit up to 30 s to finish before it releases the
-    lock. So after CancelledError, the work may have committed. With psycopg 3.2 on Python 3.11 or older, cancelling all
-    tasks can release the lock earlier. No update is lost, because the next holder's guard waits for that commit.
+    lock. So after CancelledError, the work may have committed.
 
     With Django:
 
@@ -92,7 +87,7 @@ class Transaction(Generic[T]):
       more round trips.
     """
 
-    def __init__(self, form: Form[T], db: Any, refresh: Any, limit_ms: int, retries: Optional[int]) -> None:
+    def __init__(self, form: Form[T], db: Any, refresh: Any, limit_ms: int, retries: int | None) -> None:
         check_retries(retries)
         self._form = form
         self._db = db
@@ -119,7 +114,7 @@ class Transaction(Generic[T]):
 
     @guarded(_finish_exit)
     def __exit__(
-        self, journal: list[Block[_Use]], kind: object, error: Optional[BaseException], traceback: object, /
+        self, journal: list[Block[_Use]], kind: object, error: BaseException | None, traceback: object, /
     ) -> None:
         manager, flow = self._close_block(sys._getframe(), journal)
         try:
@@ -152,7 +147,7 @@ class Transaction(Generic[T]):
             raise
         count_end(flow, exception[1])
 
-    def __call__(self, function: Function) -> Function:
+    def __call__[Function: Callable[..., Any]](self, function: Function) -> Function:
         """Decorate `function`, so that each call runs in a transaction. See `PerCall`."""
         db, refresh = if_function(function, self._db), if_function(function, self._refresh)
 

@@ -1,26 +1,24 @@
 # SPDX-License-Identifier: MIT
 """Waits until works of `once` are done."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import tzinfo
-from typing import Optional, TypedDict, Union
+from typing import TypedDict
 
 from . import _call
 from ._connection import Connection
 from ._options import Name, Seconds, WaitSpec, count, encode_name, now_ms, offset_ms, period_text, timeout_ms, zone_name
 
-Names = Union[Name, Iterable[Name]]
+Names = Name | Iterable[Name]
 
 
 class WaitOptions(TypedDict, total=False):
-    timeout: Optional[Seconds]
-    count: Optional[int]
-    every: Union[str, Seconds, None]
-    zone: Union[str, tzinfo, None]
+    timeout: Seconds | None
+    count: int | None
+    every: str | Seconds | None
+    zone: str | tzinfo | None
     offset: Seconds
-    period: Optional[str]
+    period: str | None
 
 
 def wait(connection: Connection, names: Iterable[Names], options: WaitOptions) -> None:

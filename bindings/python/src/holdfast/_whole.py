@@ -4,8 +4,6 @@
 A store's mark has no flag for that. So such a result counts as cut, unless a companion mark says that it is whole.
 """
 
-from __future__ import annotations
-
 import os
 
 from . import _wait

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """Gives Holdfast's metrics to the package prometheus_client, which you install yourself."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Callable

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """Fixtures for an application's tests. pytest loads this module as a plugin, so you need not import it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -55,9 +55,7 @@ def web_server(command):
 
 
 def gunicorn(arguments):
-    if sys.version_info >= (3, 10):  # the last gunicorn for 3.9 has no control socket
-        arguments = "--no-control-socket " + arguments
-    return web_server("gunicorn --bind fd://{fd} --log-level warning " + arguments)
+    return web_server("gunicorn --bind fd://{fd} --log-level warning --no-control-socket " + arguments)
 
 
 def uvicorn(arguments):

@@ -3,7 +3,6 @@
 
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Optional
 
 from sqlalchemy import JSON, Column, ForeignKey, String, Table, insert
 from sqlalchemy.ext.mutable import MutableComposite, MutableDict
@@ -50,7 +49,7 @@ FRIENDS = Table(
 class Member(Base):
     __tablename__ = "club_member"
     points: Mapped[int] = mapped_column(default=0)
-    seen: Mapped[Optional[datetime]] = mapped_column(default=datetime(2020, 1, 1))
+    seen: Mapped[datetime | None] = mapped_column(default=datetime(2020, 1, 1))
     notes = mapped_column(JSON, default=dict)
     tags = mapped_column(MutableDict.as_mutable(JSON), default=dict)
     seat = composite(Seat, mapped_column("line", default=1), mapped_column("place", default=1))
@@ -58,7 +57,7 @@ class Member(Base):
     team_id: Mapped[int] = mapped_column(ForeignKey(Team.id), default=1)
     team: Mapped[Team] = relationship()
     fees: Mapped[list[Fee]] = relationship(order_by=Fee.cents, cascade="all")
-    friends: Mapped[set["Member"]] = relationship(
+    friends: Mapped[set[Member]] = relationship(
         secondary=FRIENDS,
         primaryjoin="Member.id == club_friend.c.own",
         secondaryjoin="Member.id == club_friend.c.other",

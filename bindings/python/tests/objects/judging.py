@@ -83,7 +83,7 @@ class Judge:
             end = "committed"
         except Declined:
             end = "declined"
-        except (holdfast.OutdatedObject, StaleDataError):
+        except holdfast.OutdatedObject, StaleDataError:
             end = "refused"
         except Exception as error:
             end = type(getattr(error, "orig", None) or error).__name__
@@ -103,7 +103,7 @@ class Judge:
                     holdfast.lock_in(connection, f"wallet:{pk}", within=0)
                 for rows in filter(None, ("shop_wallet WHERE id = {pk}", other_rows)):
                     connection.exec_driver_sql(f"SELECT 1 FROM {rows.format(pk=pk)} FOR UPDATE NOWAIT")
-            except (holdfast.Busy, DBAPIError):
+            except holdfast.Busy, DBAPIError:
                 return False
             for sql in writes:
                 connection.exec_driver_sql(sql.format(pk=pk))

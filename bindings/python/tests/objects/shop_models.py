@@ -20,7 +20,7 @@ class Line(Base):
     wallet_id: Mapped[int] = mapped_column(ForeignKey("shop_wallet.id"))
     cents: Mapped[int]
     paid: Mapped[bool]
-    wallet: Mapped["Wallet"] = relationship(back_populates="lines")
+    wallet: Mapped[Wallet] = relationship(back_populates="lines")
 
 
 class Wallet(Base):

@@ -22,6 +22,7 @@ SKIPS = {
         "test_a_signal_or_a_close_ends_the_wait_of_force",
         "test_a_leader_releases_on_sigterm",
         "test_a_killed_last_try",
+        "test_a_real_signal_does_not_come_between_the_entry_and_the_block",
     ],
     "it reads /proc": [
         "test_a_thousand_tasks_need_no_threads_or_descriptors",

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """Finds the adapter for an application's connection, and the way to call its methods from a flow."""
 
-from __future__ import annotations
-
 import functools
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import AbstractContextManager, asynccontextmanager

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """Tells a commit in doubt from one that has failed."""
 
-from __future__ import annotations
-
 from .._errors import InDoubt
 from .refusals import is_certain_refusal, is_from_hook, with_wrapped
 
@@ -10,9 +8,9 @@ _NOTE = "the commit may or may not have succeeded; repeat a call that has a key,
 
 
 def note_doubt(interruption: BaseException) -> None:
-    """A cancellation or an interruption must keep its type. Python has add_note() only from 3.11."""
+    """A cancellation or an interruption must keep its type."""
     if not is_in_doubt(interruption):
-        vars(interruption)["__notes__"] = [*getattr(interruption, "__notes__", ()), _NOTE]
+        interruption.add_note(_NOTE)
 
 
 def raise_if_in_doubt(error: BaseException) -> None:

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """Turns the errors that a guard raises in a server into this package's exceptions."""
 
-from __future__ import annotations
-
 import re
 import traceback
 from collections.abc import Iterator

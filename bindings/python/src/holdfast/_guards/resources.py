@@ -1,12 +1,11 @@
 # SPDX-License-Identifier: MIT
 """Guarded access to files and to Redis."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import Any, Union
+from typing import Any
+lazy import inspect
 
 from .. import _native
 from .._errors import Stale
@@ -14,7 +13,7 @@ from .._metrics.meter import Meter
 from .refusals import raise_if_refusal
 from .transactions.outcomes import count_refusal
 
-Path = Union[str, bytes, "os.PathLike[str]"]
+Path = str | bytes | os.PathLike[str]
 
 
 class Stamped:
@@ -54,7 +53,7 @@ class Stamped:
         with open(path, "rb") as file:
             return file.read()
 
-    def replace(self, path: Path, data: Union[bytes, str]) -> None:
+    def replace(self, path: Path, data: bytes | str) -> None:
         """Guard the file at `path`, and replace or create it with `data`, atomically and durably.
 
         Text is written as UTF-8. If the new content depends on the old one, get the old one with `read()`.
@@ -67,7 +66,7 @@ class Stamped:
         with self._counting_refusal():
             _native.guard_file(os.fsencode(path), self.stamp, content)
 
-    def redis(self, client: Any, command: str, key: Union[str, bytes], *arguments: Union[str, bytes, float]) -> Any:
+    def redis(self, client: Any, command: str, key: str | bytes, *arguments: str | bytes | float) -> Any:
         """Run one command of Redis under the guard, and return the server's reply. Send your reads this way too.
 
             lock.redis(client, "SET", "count", 5)
@@ -84,8 +83,6 @@ class Stamped:
             Stale: A later holder of the lock has used this server. The command has not run.
             Unsupported: The grant has no stamp, or the server may evict the guard's key.
         """
-        import inspect
-
         if (
             not hasattr(client, "eval")
             or hasattr(client, "multi")

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """The rule of a protected table, and the statements by which a migration applies it."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable, Sequence
 from contextlib import suppress

@@ -1,14 +1,12 @@
 # SPDX-License-Identifier: MIT
 """Installs and prunes the guards of a database."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from contextlib import ExitStack, asynccontextmanager, suppress
 from functools import partial
 from itertools import count
-from typing import Any, Optional
+from typing import Any
 
 from .. import _native
 from .._errors import InvalidArgument, Unsupported
@@ -137,7 +135,7 @@ async def _prune(db: Any, awaited: bool) -> None:
             raise
 
 
-def install_guards(db: Any, *, take_over: Optional[Seconds] = None) -> None:
+def install_guards(db: Any, *, take_over: Seconds | None = None) -> None:
     """Create or upgrade the tables and routines that `transaction()`, `join()` and `once_in()` need.
 
     It is safe at each start, and if the schema is current, it needs no right to create anything. It raises
@@ -155,7 +153,7 @@ def install_guards(db: Any, *, take_over: Optional[Seconds] = None) -> None:
     complete(_install(db, take_over, awaited=False))
 
 
-async def install_guards_async(db: Any, *, take_over: Optional[Seconds] = None) -> None:
+async def install_guards_async(db: Any, *, take_over: Seconds | None = None) -> None:
     """Like `install_guards()`, also with `take_over`, but `db` is an async connection or session."""
     await _install(db, take_over, awaited=True)
 

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """The client's part of take-over. MySQL logs nothing about it, and shows a blocker only outside a transaction."""
 
-from __future__ import annotations
-
 import os
 import re
 import threading
@@ -11,6 +9,7 @@ from contextlib import closing
 from contextvars import copy_context
 from functools import partial
 from typing import Any
+lazy import asyncio
 
 from .._claims import log
 from .._errors import Error
@@ -145,8 +144,6 @@ async def _connect_and_look(look: Look, connect: Callable[[], Any], schema: str,
 
 
 def _within(steps: Awaitable[None], seconds: float) -> Awaitable[None]:
-    import asyncio
-
     return asyncio.wait_for(steps, seconds)
 
 
@@ -169,8 +166,6 @@ async def _in_thread(key: object, own: Look, run: Callable[[object], Any]) -> Lo
 
 
 async def _in_task(key: object, own: Look, run: Callable[[object], Any]) -> Look | None:
-    import asyncio
-
     key = key, asyncio.get_running_loop()
     if key not in _running:
         _running[key] = own, asyncio.create_task(run(key), name="holdfast-take-over")

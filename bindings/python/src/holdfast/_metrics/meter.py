@@ -1,14 +1,12 @@
 # SPDX-License-Identifier: MIT
 """The figures of one store in one process, or of the work that has no store."""
 
-from __future__ import annotations
-
 import os
+import threading
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 
 from .._errors import Error
-from .._mutex import new_mutex
 from .._native import Client, steady_ns
 from .prefixes import label_of
 from .tally import LONG_WAIT_US, Figures, Tally, total_of
@@ -21,7 +19,7 @@ class Meter:
         self.client: Client | None = None
         self.last_figures: dict[tuple[str, str], int] = {}  # of a client that was collected while it was open
         self.log = ThrottledLog()
-        self._mutex = new_mutex()  # a signal handler or a finalizer may count too
+        self._mutex = threading.RLock()  # a signal handler or a finalizer may count too
         self._tally = Tally()
         self._seen = Figures()  # of the client
         self._waits: dict[object, tuple[set[str], int]] = {}  # the prefixes and the start of each

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """The label under which the waits for a name count. docs/reference/metrics.md has the rules."""
 
-from __future__ import annotations
-
 import functools
 import re
 

@@ -1,14 +1,12 @@
 # SPDX-License-Identifier: MIT
 """The sum of all meters of this process. A forked child begins at zero."""
 
-from __future__ import annotations
-
 import os
+import threading
 import weakref
 from collections.abc import Callable
 from functools import partial
 
-from .._mutex import new_mutex
 from .._native import keep_last_figures
 from .families import Metrics, metrics_of
 from .meter import Meter
@@ -21,7 +19,7 @@ _starters: list[Callable[[], object]] = []
 class Process:
     def __init__(self) -> None:
         self.without_store = Meter()
-        self._mutex = new_mutex()
+        self._mutex = threading.RLock()
         self._tally = Tally()
         self._meters: dict[weakref.ref[object], tuple[Meter, weakref.ref[object]]] = {}  # by store
         self._seen = {self.without_store: Figures()}

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """Sums of figures, whose counters never fall and whose prefixes are bounded."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable
 

@@ -1,12 +1,10 @@
 # SPDX-License-Identifier: MIT
 """Keeps an outage from flooding the log."""
 
-from __future__ import annotations
-
 import logging
+import threading
 from collections import Counter, deque
 
-from .._mutex import new_mutex
 from .._options import now_ms
 
 _LINES_MAX = 10
@@ -19,7 +17,7 @@ class ThrottledLog:
     """Logs at most 10 lines of each format in a minute."""
 
     def __init__(self) -> None:
-        self._mutex = new_mutex()
+        self._mutex = threading.RLock()
         self._times: dict[str, deque[int]] = {}
         self._left_out: Counter[str] = Counter()
 

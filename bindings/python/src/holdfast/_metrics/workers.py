@@ -6,8 +6,6 @@ The system frees the byte when the process dies. The slot's gauges then no longe
 its counters. So no counter falls, the files do not pile up, and no process ever waits for another.
 """
 
-from __future__ import annotations
-
 import atexit
 import fcntl
 import functools
@@ -20,7 +18,6 @@ from itertools import count
 from pathlib import Path
 
 from .. import _green
-from .._mutex import new_mutex
 from .process import at_first_use, this_process
 from .tally import Figures, Tally, counters_of, total_of
 
@@ -32,7 +29,7 @@ _workers: dict[tuple[Path, int], _Worker] = {}  # by folder and process
 class _Worker:
     def __init__(self, folder: Path) -> None:
         self._folder, self._pid = folder, os.getpid()
-        self._mutex = new_mutex()
+        self._mutex = threading.RLock()
         self._locks: int | None = None  # never closed, which would free the slot
         self._slot: int | None = None
         self._tally, self._seen, self._written = Tally(), Figures(), Figures()
@@ -95,7 +92,7 @@ class _Worker:
             self._locks = os.open(self._folder / "holdfast.lock", os.O_RDWR | os.O_CREAT, 0o666)
         try:
             fcntl.lockf(self._locks, operation if operation == fcntl.LOCK_UN else operation | fcntl.LOCK_NB, 1, slot)
-        except (BlockingIOError, PermissionError):
+        except BlockingIOError, PermissionError:
             return False
         return True
 
@@ -109,7 +106,7 @@ def _save(file: Path, figures: Figures) -> None:
 def _load(file: Path) -> Figures:
     try:
         return Figures({(family, label): value for (family, label), value in json.loads(file.read_bytes())})
-    except (FileNotFoundError, ValueError):  # a crash of the machine may have left it empty
+    except FileNotFoundError, ValueError:  # a crash of the machine may have left it empty
         return Figures()
 
 

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """Reads the project's settings for Holdfast."""
 
-from __future__ import annotations
-
 from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
 

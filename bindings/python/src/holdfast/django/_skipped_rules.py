@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """Warns if a database is built without the migrations that protect its tables, as for a test."""
 
-from __future__ import annotations
-
 import logging
 import warnings
 from collections.abc import Iterator

@@ -1,6 +1,4 @@
 # SPDX-License-Identifier: MIT
-from __future__ import annotations
-
 from django.apps import AppConfig
 from django.db import connections, router
 from django.db.models.signals import post_migrate

@@ -1,11 +1,9 @@
 # SPDX-License-Identifier: MIT
 """The migration operation that protects a model's table."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
-from typing import Any, Optional
+from typing import Any
 
 from django.db import router
 from django.db.migrations.operations.base import Operation
@@ -32,10 +30,10 @@ class Protect(Operation):
     def __init__(
         self,
         model_name: str,
-        lock: Optional[str] = None,
+        lock: str | None = None,
         *,
-        operations: Optional[Sequence[str]] = None,
-        columns: Optional[Sequence[str]] = None,
+        operations: Sequence[str] | None = None,
+        columns: Sequence[str] | None = None,
         mode: str = "refuse",
     ) -> None:
         self._app_label, _, name = model_name.rpartition(".")

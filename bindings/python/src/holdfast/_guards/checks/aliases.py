@@ -5,8 +5,6 @@ A signal handler can raise just after a watch has begun, or just before it is st
 transaction.
 """
 
-from __future__ import annotations
-
 import functools
 import threading
 from collections.abc import Callable, Iterator

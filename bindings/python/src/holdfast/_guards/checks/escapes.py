@@ -4,8 +4,6 @@
 Each thread of Django and each session has a list of the aliases or engines that it is guarding.
 """
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Callable
 from typing import Any, NoReturn

@@ -5,8 +5,6 @@ Both invalidate only after the commit, when the next holder may already be readi
 by, but it also locks rows, and fails on views and without the right to update.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager

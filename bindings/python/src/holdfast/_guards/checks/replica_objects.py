@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """Tells whether an object of Django has its row in the guarded database."""
 
-from __future__ import annotations
-
 from typing import Any, NoReturn
 
 from ..._errors import TransactionError

@@ -4,8 +4,6 @@
 A replica may lack what the last holder has committed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import AbstractContextManager, suppress
 from functools import cache

@@ -4,8 +4,6 @@
 Django keeps no loaded values, so they are noted here. That must begin before the first lock.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress

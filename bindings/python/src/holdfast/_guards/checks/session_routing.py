@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """A session of SQLAlchemy may send its reads to a replica, which can lack what the last holder has committed."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager, suppress
 from functools import partial

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """Keeps the marks of django-tenants' tenants apart. As a shared app, Holdfast has one table for all of them."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from ..._errors import Mismatch

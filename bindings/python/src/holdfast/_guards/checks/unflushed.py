@@ -4,8 +4,6 @@
 A savepoint of the session would cover them, but would also flush objects that the program has yet to complete.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """Versions of libraries that are too old for transactions. docs/reference/stability.md lists the supported ones."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterable
 from typing import Any

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """Transactions on the connections of async drivers."""
 
-from __future__ import annotations
-
 from abc import abstractmethod
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress

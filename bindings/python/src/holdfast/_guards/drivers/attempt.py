@@ -4,8 +4,6 @@
 The routines of MySQL and SQLite do that by themselves. PostgreSQL needs a savepoint, which travels with the guard.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from .database import Database, Row

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """The interface that each adapter implements, for a bare driver or for a framework."""
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress

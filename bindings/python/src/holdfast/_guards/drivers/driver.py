@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """Transactions on DB-API connections. That standard can neither begin one nor tell whether one is open."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """What blocking and async drivers share, whatever their dialect."""
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from typing import Any

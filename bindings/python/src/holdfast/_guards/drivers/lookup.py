@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """Finds the adapter for the class of a bare driver's connection."""
 
-from __future__ import annotations
-
 import functools
 
 from .async_driver import AsyncDriver

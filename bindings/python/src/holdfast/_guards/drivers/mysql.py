@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """The drivers of MySQL and MariaDB: PyMySQL, mysqlclient, aiomysql and asyncmy."""
 
-from __future__ import annotations
-
 import functools
 import re
 import sys

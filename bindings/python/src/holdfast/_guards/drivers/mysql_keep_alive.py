@@ -4,14 +4,12 @@
 MySQL limits an idle transaction only through wait_timeout, which also ends a connection that has none.
 """
 
-from __future__ import annotations
-
 import os
 import threading
 from contextlib import suppress
 from typing import Any
+lazy import asyncio
 
-from ..._mutex import new_mutex
 from ..._options import now_ms
 from .database import Database
 from .driver_state import DriverState
@@ -65,7 +63,7 @@ class KeepAlive:
     def __enter__(self) -> None:
         if not self._is_waiting:
             return
-        self._began_ms, self._mutex = now_ms(), new_mutex()
+        self._began_ms, self._mutex = now_ms(), threading.RLock()
         self._enlist(is_of_thread=True)
         if not _turn.locked():
             with suppress(RuntimeError):  # the interpreter is ending, or has no room for a thread
@@ -98,14 +96,10 @@ class KeepAlive:
         if self._timer:
             self._timer.cancel()
         if self._task and not self._task.done():
-            import asyncio
-
             await asyncio.wait([self._task])  # a cancelled statement would break the connection
 
     def _schedule(self) -> None:
         if self._is_waiting:
-            import asyncio
-
             loop = asyncio.get_running_loop()
             self._timer = loop.call_later(_PAUSE_MS / 1000, self._start_ping, loop)
 

@@ -1,12 +1,11 @@
 # SPDX-License-Identifier: MIT
 """The drivers of PostgreSQL: psycopg 3, psycopg2 and asyncpg."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import AsyncIterator, Iterator
 from contextlib import AbstractContextManager, AsyncExitStack, ExitStack, asynccontextmanager, contextmanager, suppress
 from typing import Any
+lazy import asyncio
 
 from ..._errors import TransactionError
 from ..refusals import refuse_cut, refuse_early_end, refuse_failed, refuse_other_task
@@ -278,8 +277,6 @@ class AsyncPsycopg(PsycopgState, AsyncDriver):
 
         None is waiting if this task gets the connection before the loop's next turn.
         """
-        import asyncio
-
         for _ in range(LATE_STATEMENTS_MAX):
             next_turn = asyncio.Event()
             asyncio.get_running_loop().call_soon(next_turn.set)

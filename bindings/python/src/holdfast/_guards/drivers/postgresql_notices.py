@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """Hears PostgreSQL's warnings during a block, through each driver. The application still gets them too."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from typing import Any

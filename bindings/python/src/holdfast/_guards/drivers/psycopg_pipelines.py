@@ -5,8 +5,6 @@ Each statement is a message of its own. Pgpool-II would judge "BEGIN; SELECT ...
 block's reads to a standby. psycopg's own pipeline() would follow each pipeline with a further message.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Generator
 from typing import Any

@@ -5,8 +5,6 @@ psycopg forgets them all at any rollback, because one may use a table or a type 
 connection that meets duplicates, no statement would stay prepared.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from typing import Any

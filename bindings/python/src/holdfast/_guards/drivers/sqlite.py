@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """The drivers of SQLite: sqlite3 and aiosqlite."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable
 from typing import Any
@@ -21,7 +19,9 @@ class SQLiteState(DriverState):
     placeholder: str | None = "?"
 
     def _mode(self) -> object:
-        return getattr(self.connection, "autocommit", None)  # of Python 3.12; with False, a transaction is always open
+        return getattr(
+            self.connection, "autocommit", None
+        )  # aiosqlite has none; with False, a transaction is always open
 
     def autocommits(self) -> bool:
         return not self.connection.in_transaction and (self.connection.isolation_level is None or self._mode() is True)
@@ -32,7 +32,7 @@ class SQLiteState(DriverState):
     def can_commit(self) -> bool:
         try:
             return bool(self.connection.in_transaction)
-        except (sys.modules["sqlite3"].ProgrammingError, ValueError):  # the two drivers' errors after close()
+        except sys.modules["sqlite3"].ProgrammingError, ValueError:  # the two drivers' errors after close()
             return False
 
     def admit(self, sql: object) -> None:
@@ -110,7 +110,7 @@ class Aiosqlite(SQLiteState, AsyncDriver):
         await self.connection.commit()
 
     async def _rollback(self) -> None:
-        """With the option autocommit of Python 3.12, rollback() does nothing."""
+        """With autocommit=True, rollback() does nothing."""
         await self.connection.rollback()
         if self.connection.in_transaction:
             await self.execute("ROLLBACK")

@@ -5,8 +5,6 @@ The server can report a write that has committed by itself, or a commit inside t
 them.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Callable
 from functools import partial

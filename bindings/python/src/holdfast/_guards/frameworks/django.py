@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """Transactions of Django."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress

@@ -4,8 +4,6 @@
 Both begin the next transaction without a sign. Reads may follow a commit, because it expires the loaded objects.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any, NoReturn
 from weakref import WeakValueDictionary

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """What a plain lock must know about the transaction of a statement that is about to be sent."""
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from contextlib import suppress
 from typing import Any

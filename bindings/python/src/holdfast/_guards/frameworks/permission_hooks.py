@@ -5,8 +5,6 @@ The frameworks' hooks show each statement, so they also show a savepoint in plai
 or rollback, because a proxy may choose another server afterwards.
 """
 
-from __future__ import annotations
-
 import weakref
 from collections.abc import Callable
 from functools import partial

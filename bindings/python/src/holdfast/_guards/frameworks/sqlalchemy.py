@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """Transactions of SQLAlchemy. Its async classes wrap these blocking ones, which then run in a greenlet."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Coroutine, Iterator, Sequence
 from contextlib import AbstractContextManager, ExitStack, closing, contextmanager, nullcontext, suppress
 from contextvars import ContextVar

@@ -4,8 +4,6 @@
 A session commits its connections in any order. If one failed after the mark, a retry would skip the lost work.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable
 from functools import partial

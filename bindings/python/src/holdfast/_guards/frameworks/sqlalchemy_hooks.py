@@ -5,8 +5,6 @@ A hook may roll back, or swallow an error that has ended the transaction. The co
 it. So a session's hooks run before Holdfast's close, and a savepoint must outlast those of the connection.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from typing import Any

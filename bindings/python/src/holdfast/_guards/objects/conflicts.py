@@ -1,12 +1,10 @@
 # SPDX-License-Identifier: MIT
 """Compares objects with their rows, and tells a conflict from a difference that a reload may mend."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from functools import lru_cache
-from typing import Any, NoReturn, Optional
+from typing import Any, NoReturn
 
 from sqlalchemy import cast, literal, select, types
 from sqlalchemy.orm.exc import StaleDataError
@@ -18,7 +16,7 @@ from . import filters, values
 
 UNSAVED = "has an unsaved change, and has changed in the database too; make that change after the lock"
 
-Differences = dict[Any, Optional[dict[str, object]]]  # by state: the row's values that are new, or None if it is gone
+Differences = dict[Any, dict[str, object] | None]  # by state: the row's values that are new, or None if it is gone
 
 
 class Conflict(OutdatedObject, StaleDataError):  # type: ignore[misc]

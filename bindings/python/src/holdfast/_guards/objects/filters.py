@@ -4,8 +4,6 @@
 SQLAlchemy forgets that filter, so it is noted at each load, through private members. Where they fail, it is UNKNOWN.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from functools import cached_property, partial

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """Gives a session's objects the values of their rows, in place. Each query covers all objects of a class."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import nullcontext, suppress
 from typing import Any

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """A variable may still hold a collection or a mutable value that a lock has replaced. An edit of it fails the flush."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from typing import Any
 from weakref import WeakKeyDictionary

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """The values that objects have loaded, also where a change in place or a rollback destroys SQLAlchemy's record."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 from functools import lru_cache
 from typing import Any

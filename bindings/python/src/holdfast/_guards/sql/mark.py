@@ -1,9 +1,8 @@
 # SPDX-License-Identifier: MIT
 """The row that commits with a job's work."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
+lazy from hashlib import sha256
 
 from ..._options import DATABASE_KEEP_MAX_MS
 
@@ -36,7 +35,6 @@ class Mark(NamedTuple):
 def _digest(request: str | bytes | None) -> str:
     if request is None:
         return ""
-    from hashlib import sha256
 
     return sha256(request.encode() if isinstance(request, str) else request).hexdigest()
 

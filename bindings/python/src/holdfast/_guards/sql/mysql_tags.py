@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """The statements around the work under a lock on MySQL. src/transaction/transaction-locks.md has their rules."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """The library's statements, as a driver takes them. A server gets only ASCII, so no charset can merge two keys."""
 
-from __future__ import annotations
-
 import functools
 import re
 from collections.abc import Sequence

@@ -4,8 +4,6 @@
 PostgreSQL can be asked. SQLite counts its changes. On MySQL, each statement passes the driver's method query().
 """
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from typing import Any

@@ -5,8 +5,6 @@ MySQL rolls the whole transaction back after a deadlock, and begins the next one
 the error and goes on would commit without its earlier writes, among them jobs that have reported success.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Callable

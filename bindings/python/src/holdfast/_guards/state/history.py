@@ -4,8 +4,6 @@
 MySQL does not tell an ordinary account whether its transaction has written or locked, so the statements are watched.
 """
 
-from __future__ import annotations
-
 import sys
 from types import FrameType
 from typing import Any

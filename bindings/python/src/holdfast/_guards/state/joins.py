@@ -4,8 +4,6 @@
 A join replaces those methods, because no hook of Django or SQLAlchemy follows every end of a transaction.
 """
 
-from __future__ import annotations
-
 import sys
 import weakref
 from collections.abc import Callable, Iterable, Mapping

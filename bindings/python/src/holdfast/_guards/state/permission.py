@@ -5,8 +5,6 @@ On MySQL, a lock comes with the permission to write to protected tables. No comm
 each lock must leave before its end.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Awaitable, Callable, Collection, Coroutine, Sequence
 from contextlib import suppress

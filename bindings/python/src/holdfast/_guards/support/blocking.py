@@ -1,13 +1,9 @@
 # SPDX-License-Identifier: MIT
 """Runs the flows for blocking callers. On a blocking database they never suspend, so they need no event loop."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Coroutine
 from types import CoroutineType
-from typing import Any, TypeVar
-
-T = TypeVar("T")
+from typing import Any
 
 
 async def awaiting(method: Callable[..., object], *arguments: object) -> Any:
@@ -16,7 +12,7 @@ async def awaiting(method: Callable[..., object], *arguments: object) -> Any:
     return await result if isinstance(result, CoroutineType) else result
 
 
-def complete(coroutine: Coroutine[Any, Any, T]) -> T:
+def complete[T](coroutine: Coroutine[Any, Any, T]) -> T:
     try:
         coroutine.send(None)
     except StopIteration as end:

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """Waits for the program's import of a library, which Holdfast does not import itself."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable
 

@@ -1,11 +1,9 @@
 # SPDX-License-Identifier: MIT
 """Replaces methods of one object for the length of a block."""
 
-from __future__ import annotations
-
 from collections.abc import Generator, Iterable, Mapping
 
-Around = Generator[None, None, None]  # it yields for a block. `yield from` nests these faster than with statements
+Around = Generator[None]  # it yields for a block. `yield from` nests these faster than with statements
 
 
 def replacing(target: object, methods: Mapping[str, object], inner: Iterable[None] = (None,)) -> Around:

@@ -2,21 +2,17 @@
 """Keeps a cancellation from cutting a statement short.
 
 A cancelled commit may still land, after the lock's release. Most drivers also close a connection whose statement is
-cancelled. This module imports asyncio, so only coroutines import it.
+cancelled. This module imports asyncio, so the others import it lazily.
 """
-
-from __future__ import annotations
 
 import asyncio
 from collections.abc import Coroutine
 from contextlib import AbstractAsyncContextManager, suppress
 from contextvars import ContextVar
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from ..._aio import shield
 from ..doubt import note_doubt
-
-T = TypeVar("T")
 
 # The seconds for which a cancellation waits. The guard may wait for a frozen holder, and has written nothing yet.
 ENTRY_PATIENCE = 1.0
@@ -26,7 +22,7 @@ _REPEAT = 1.0  # the rollback after a cancelled statement may hang too
 _inside: ContextVar[object] = ContextVar("holdfast.shield", default=None)
 
 
-class _PatientTask(asyncio.Task[T]):
+class _PatientTask[T](asyncio.Task[T]):
     """Its cancellation comes late. That also holds if a program cancels all tasks, as at the end of asyncio.run()."""
 
     def __init__(self, coroutine: Coroutine[Any, Any, T], patience: float) -> None:
@@ -54,7 +50,7 @@ class _PatientTask(asyncio.Task[T]):
             self._timer = self.get_loop().call_later(_REPEAT, self._insist)
 
 
-async def _outlast(task: _PatientTask[T]) -> T:
+async def _outlast[T](task: _PatientTask[T]) -> T:
     """Wait for the task's end, and only then raise a cancellation."""
     try:
         await asyncio.wait([task])
@@ -69,11 +65,11 @@ async def _outlast(task: _PatientTask[T]) -> T:
     return task.result()
 
 
-async def finish(coroutine: Coroutine[Any, Any, T], patience: float) -> T:
+async def finish[T](coroutine: Coroutine[Any, Any, T], patience: float) -> T:
     return await _outlast(_PatientTask(coroutine, patience))
 
 
-class Shielded(Generic[T]):
+class Shielded[T]:
     """Shields the entry and the exit of a transaction, but not its block."""
 
     def __init__(self, manager: AbstractAsyncContextManager[T]) -> None:

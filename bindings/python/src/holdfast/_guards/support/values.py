@@ -1,13 +1,11 @@
 # SPDX-License-Identifier: MIT
 """Copies and compares the values of an ORM's columns."""
 
-from __future__ import annotations
-
 import pickle
 from collections.abc import Callable
 from contextlib import suppress
 from copy import deepcopy
-from datetime import date, datetime, time, timedelta, timezone
+from datetime import UTC, date, datetime, time, timedelta
 from decimal import Decimal
 from functools import partial
 from typing import Any
@@ -49,7 +47,7 @@ def is_time_of_visit(loaded: object, own: object, stored: object) -> bool:
     """Parallel requests of one user each set a column such as last_seen, and none of them builds on its old value."""
     if not (isinstance(loaded, datetime) and isinstance(own, datetime) and isinstance(stored, datetime)):
         return False
-    own, stored = (each.astimezone(timezone.utc) if each.tzinfo else each for each in (own, stored))
+    own, stored = (each.astimezone(UTC) if each.tzinfo else each for each in (own, stored))
     own, stored = own.replace(tzinfo=None), stored.replace(tzinfo=None)
-    clocks = datetime.now(), datetime.now(timezone.utc).replace(tzinfo=None)
+    clocks = datetime.now(), datetime.now(UTC).replace(tzinfo=None)
     return any(stored < now + _RECENT and own > min(stored, now - _RECENT) for now in clocks)

@@ -4,10 +4,8 @@
 The library's rules (src/jobs/runs/edit.h) need a store's records. A mark has only its scheduled time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 from typing import NamedTuple
 
 from ..._options import now_ms
@@ -37,7 +35,7 @@ class Labels(NamedTuple):
 
 
 def _time_of(period: Period) -> datetime:
-    return datetime.strptime(period[0], _LABEL).replace(tzinfo=timezone.utc)
+    return datetime.strptime(period[0], _LABEL).replace(tzinfo=UTC)
 
 
 def covering_labels(period: Period, offset_ms: int, period_at: Callable[[int], Period | None]) -> Labels | None:

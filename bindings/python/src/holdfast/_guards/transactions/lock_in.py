@@ -1,11 +1,10 @@
 # SPDX-License-Identifier: MIT
 """The steps of a transaction lock. Blocking and async callers run these same coroutines."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import Any, NoReturn
+lazy from hashlib import sha256
 
 from ..._errors import Busy, Error, SerializationFailure
 from ..._options import decode_name
@@ -59,8 +58,6 @@ class Locking:
     _line: Line
 
     def __init__(self, flow: Flow, names: Sequence[bytes], connect: Callable[[], Any] | None) -> None:
-        from hashlib import sha256
-
         self._flow, self._database, self._names, self._connect = flow, flow.database, names, connect
         self._is_bare = isinstance(flow.database, DriverState)
         self._digests = sorted({sha256(name).hexdigest()[:32] for name in names})

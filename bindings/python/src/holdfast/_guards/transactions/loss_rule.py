@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """Work with a key must not commit if it has seen the loss of its lock, even if it has ended normally."""
 
-from __future__ import annotations
-
 from typing import NoReturn
 
 from ..._errors import SerializationFailure

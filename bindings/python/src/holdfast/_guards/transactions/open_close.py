@@ -4,8 +4,6 @@
 A mark reads as done only after the close, which also proves that the block has not ended its transaction.
 """
 
-from __future__ import annotations
-
 import os
 from abc import ABC, abstractmethod
 from collections.abc import Sequence

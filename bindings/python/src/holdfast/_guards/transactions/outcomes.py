@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """Counts transactions by how they end."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ..._errors import Busy, Error, LockLost

@@ -1,12 +1,10 @@
 # SPDX-License-Identifier: MIT
 """What each form does before and after its block. A scope is entered once, by `with` or by `async with`."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import AbstractContextManager, nullcontext, suppress
-from datetime import datetime, timezone
-from typing import Any, Generic, TypeVar
+from datetime import UTC, datetime
+from typing import Any
 from weakref import ref
 
 from ..._errors import Mismatch, SerializationFailure, TransactionError
@@ -33,13 +31,11 @@ _IMPLICIT = (
 _FIRST_WAIT_MS = 1000  # for another run of a periodic job
 _CLOCK_MARGIN_MS = 60_000
 
-T = TypeVar("T")
-Job = TypeVar("Job", bound=Outcome)
 
 _users: dict[int, list[ref[Flow]]] = {}  # by connection or session: its open blocks, from the outermost
 
 
-class _Scope(Generic[T]):
+class _Scope[T]:
     _flow: Flow
     _bracket: Bracket
     _is_entered = False
@@ -147,7 +143,7 @@ class Guarded(_Scope[Any]):
         await self._commit()
 
 
-class _OfJob(_Scope[Job]):
+class _OfJob[Job: Outcome](_Scope[Job]):
     _job: Job
     _mark: Mark
     _around_rollback: AbstractContextManager[None] = nullcontext()
@@ -190,7 +186,7 @@ class _OfJob(_Scope[Job]):
             await flow.call(flow.database.restore_objects)
 
 
-class OnceInStore(_OfJob[Job]):
+class OnceInStore[Job: Outcome](_OfJob[Job]):
     """The store has granted the job, or has found it done."""
 
     def __init__(self, flow: Flow, job: Job, mark: Mark, stamps: Sequence[str], least_keep_ms: int) -> None:
@@ -226,11 +222,11 @@ class OnceInStore(_OfJob[Job]):
     def _may_have_expired(self) -> bool:
         """The store's mark is written after the database's, and by another clock."""
         since = self._job.done_by and self._job.done_by.since
-        age_ms = (datetime.now(timezone.utc) - since).total_seconds() * 1000 if since else 0
+        age_ms = (datetime.now(UTC) - since).total_seconds() * 1000 if since else 0
         return age_ms > self._least_keep_ms - _CLOCK_MARGIN_MS
 
 
-class OnceInDatabase(_OfJob[Job]):
+class OnceInDatabase[Job: Outcome](_OfJob[Job]):
     covering: Labels | None = None  # a success for one of these scheduled times counts as this period's
 
     def __init__(

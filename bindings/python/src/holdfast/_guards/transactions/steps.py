@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """The transactions and statements of all forms. Blocking and async callers run these same coroutines."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Coroutine, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from functools import partial

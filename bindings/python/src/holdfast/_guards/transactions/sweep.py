@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """MySQL cannot prune by itself, so a few calls delete some expired rows after their transaction."""
 
-from __future__ import annotations
-
 import os
 from contextlib import suppress
 

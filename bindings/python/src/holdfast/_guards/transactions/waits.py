@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: MIT
 """The limit of the waits of one call."""
 
-from __future__ import annotations
-
 from ..._options import FOREVER, Seconds, timeout_ms, to_ms
 
 DEFAULT_WAIT_MS = 10_000  # for the database, if the call has no limit

@@ -4,8 +4,6 @@
 With "holdfast.django.bypass" in INSTALLED_APPS, the commands `flush` and `loaddata` run inside `bypass()`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
