@@ -21,7 +21,7 @@ def python(tmp_path_factory):
     """The command of a Python for ARM that has the wheel, on the oldest glibc that the wheel allows."""
     site = install(tmp_path_factory.mktemp("site"), "manylinux_2_28")
     (root,) = conda("--no-deps", "sysroot_linux-aarch64=2.28").glob("*/sysroot")
-    interpreter = conda("--platform=linux-aarch64", "python=3.12") / "bin/python"
+    interpreter = conda("--platform=linux-aarch64", "python=3.15") / "bin/python"
     return ["env", f"PYTHONPATH={site}", "qemu-aarch64", "-L", root, interpreter]
 
 

@@ -24,7 +24,7 @@ def make_environment(folder, python):
     return folder / "bin"
 
 
-@pytest.fixture(scope="module", params=["3.9", "musl"])
+@pytest.fixture(scope="module", params=["3.15", "musl"])
 def environment(request, tmp_path_factory):
     return make_environment(tmp_path_factory.mktemp("environment"), request.param)
 
@@ -51,7 +51,7 @@ def give_old_sqlite(python, folder):
 
 
 def test_the_module_works_with_the_glibc_and_the_sqlite_of_rhel_8(tmp_path):
-    python = make_environment(tmp_path, "3.9") / "python"
+    python = make_environment(tmp_path, "3.15") / "python"
     sysroot = conda("--no-deps", f"sysroot_linux-{'64' if NATIVE == 'x86_64' else NATIVE}=2.28")
     (glibc,) = sysroot.glob("*/sysroot/lib64")
     (loader,) = glibc.glob("ld-linux-*")

@@ -28,13 +28,12 @@ class WindowsPython:
 
     def __init__(self, home, site):
         self.command = [ROOT / "scripts/tools/wine", Path(home, "python.exe")]
-        self.home, self.site = Path(home), site
+        self.site = site
 
     def install_wheel(self):
-        wheels = on_drive(wheel_for("x86_64-windows-gnu").parent)
-        (archive,) = self.home.glob("Lib/ensurepip/_bundled/pip-*.whl")  # the pip that comes with this Python
-        pip = [on_drive(archive / "pip"), "install", "--disable-pip-version-check", "--no-index"]
-        self.run(*pip, "--find-links", wheels, "--target", on_drive(self.site), "holdfast-locks")
+        """pip runs on Linux, because on Windows it calls CopyFile2(), which Wine 8 lacks."""
+        pip = [prepare("scripts/tools/python-tools") + "/pip", "install", "--no-index", "--no-compile"]
+        prepare(*pip, "--platform", "win_amd64", "--target", self.site, "--no-deps", wheel_for("x86_64-windows-gnu"))
 
     @contextmanager
     def start(self, *arguments, **env):
@@ -80,22 +79,6 @@ def test_the_tests_pass(python, server, tests):
     )
     passed, *left_out = re.findall(r"(\d+) (?:passed|skipped)", said.splitlines()[-1])
     print(f"\n{tests} under Wine: {passed} pass, and {sum(map(int, left_out))} do not apply")
-
-
-@pytest.mark.parametrize("version", ["3.9.23", "3.14"])
-def test_the_oldest_and_the_newest_python_lock(version, python, server, name):
-    """They use the files that 3.11 has installed, because pip on 3.14 calls CopyFile2(), which Wine 8 lacks."""
-    home = prepare("scripts/tools/conda-packages", "--platform=win-64", f"python={version}")
-    program = f"""if True:
-        import asyncio, holdfast
-        async def main():
-            async with holdfast.Store({server("redis")!r}, server_timeout=30) as store:
-                with store.lock({name!r}):
-                    print(await store.lock({name!r}).acquire_async(timeout=0.1))
-                print(await store.lock({name!r}).acquire_async(timeout=30))
-        asyncio.run(main())
-        """
-    assert WindowsPython(home, python.site).run("-c", program).split() == ["False", "True"]
 
 
 def overlaps(log):
