@@ -18,28 +18,40 @@
   </modules>
   <properties>
     <revision>0.10.0</revision>
-    <maven.compiler.release>17</maven.compiler.release>
+    <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <!-- The tests need an agent. The profile "tests" runs them if HOLDFAST_AGENT names one. -->
     <skipTests>true</skipTests>
   </properties>
   <build>
     <plugins>
-      <plugin><artifactId>maven-compiler-plugin</artifactId><version>3.15.0</version></plugin>
-      <plugin><artifactId>maven-dependency-plugin</artifactId><version>3.10.0</version></plugin>
-      <plugin><artifactId>maven-deploy-plugin</artifactId><version>3.1.4</version></plugin>
-      <plugin><artifactId>maven-install-plugin</artifactId><version>3.1.4</version></plugin>
-      <plugin><artifactId>maven-jar-plugin</artifactId><version>3.4.2</version></plugin>
-      <plugin><artifactId>maven-resources-plugin</artifactId><version>3.3.1</version></plugin>
-      <plugin><artifactId>maven-surefire-plugin</artifactId><version>3.5.6</version></plugin>
+      <plugin><artifactId>maven-compiler-plugin</artifactId><version>3.16.0</version></plugin>
+      <plugin><artifactId>maven-dependency-plugin</artifactId><version>3.11.0</version></plugin>
+      <plugin><artifactId>maven-deploy-plugin</artifactId><version>3.2.0</version></plugin>
+      <plugin><artifactId>maven-install-plugin</artifactId><version>3.2.0</version></plugin>
+      <plugin><artifactId>maven-jar-plugin</artifactId><version>3.5.1</version></plugin>
+      <plugin><artifactId>maven-resources-plugin</artifactId><version>3.5.0</version></plugin>
+      <plugin><artifactId>maven-surefire-plugin</artifactId><version>3.6.1</version></plugin>
       <plugin>
-        <artifactId>maven-source-plugin</artifactId><version>3.3.1</version>
+        <artifactId>maven-enforcer-plugin</artifactId><version>3.7.0</version>
+        <configuration>
+          <rules>
+            <requireJavaVersion><version>${maven.compiler.release}</version></requireJavaVersion>
+            <requireMavenVersion><version>3.10</version></requireMavenVersion>
+          </rules>
+        </configuration>
+        <executions>
+          <execution><goals><goal>enforce</goal></goals></execution>
+        </executions>
+      </plugin>
+      <plugin>
+        <artifactId>maven-source-plugin</artifactId><version>3.4.0</version>
         <executions>
           <execution><goals><goal>jar-no-fork</goal></goals></execution>
         </executions>
       </plugin>
       <plugin>
-        <artifactId>maven-javadoc-plugin</artifactId><version>3.11.2</version>
+        <artifactId>maven-javadoc-plugin</artifactId><version>3.12.0</version>
         <configuration>
           <excludePackageNames>holdfast.internal.*,holdfast.spring.internal.*</excludePackageNames>
           <doclint>all</doclint>
@@ -54,7 +66,7 @@
       </plugin>
       <!-- A module's published POM needs no parent, so that its jar also installs by itself. -->
       <plugin>
-        <groupId>org.codehaus.mojo</groupId><artifactId>flatten-maven-plugin</artifactId><version>1.7.3</version>
+        <groupId>org.codehaus.mojo</groupId><artifactId>flatten-maven-plugin</artifactId><version>1.9.0</version>
         <configuration>
           <flattenMode>oss</flattenMode>
           <updatePomFile>true</updatePomFile>
@@ -66,10 +78,10 @@
       </plugin>
       <!-- "mvn spotless:apply" formats the sources, and "mvn spotless:check" checks them. -->
       <plugin>
-        <groupId>com.diffplug.spotless</groupId><artifactId>spotless-maven-plugin</artifactId><version>3.10.3</version>
+        <groupId>com.diffplug.spotless</groupId><artifactId>spotless-maven-plugin</artifactId><version>3.11.0</version>
         <configuration>
           <java>
-            <palantirJavaFormat><version>2.101.0</version></palantirJavaFormat>
+            <palantirJavaFormat><version>2.103.0</version></palantirJavaFormat>
           </java>
         </configuration>
       </plugin>

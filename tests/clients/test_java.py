@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: MIT
 """The Java client's own tests and linter, with its usual tools, and the faults that need a second process."""
-import glob
 import os
 import re
 import signal
@@ -11,11 +10,8 @@ import zipfile
 import holdfast
 import pytest
 
-from workers import CLASSES, CLIENTS, COMMANDS, HOLDFAST, JAVA, QUICK, ROOT, Refused, Worker, is_gone, until
+from workers import CLASSES, CLIENTS, COMMANDS, HOLDFAST, JAVA, ROOT, Refused, Worker, is_gone, until
 
-JAVAS = sorted({os.path.realpath(path) for path in glob.glob("/usr/lib/jvm/*/bin/java")}) or ["java"]
-if "HF_JAVA" in os.environ:  # make check T=on-java
-    JAVAS = [os.environ["HF_JAVA"]]
 slow = pytest.mark.slow
 
 
@@ -33,20 +29,19 @@ def maven(*arguments):
     return ["mvn", "-q", "-B", "-f", ROOT / "bindings/java", f"-Dmaven.repo.local={cache}/spring", *arguments]
 
 
-@pytest.mark.parametrize("java", JAVAS[-1:] if QUICK else JAVAS)
-def test_java(run, java):
-    run(java, *junit("-p", "holdfast"), cwd=ROOT)
+def test_java(run):
+    run("java", *junit("-p", "holdfast"), cwd=ROOT)
 
 
 def test_java_opens_lazily(run):
-    run(JAVAS[-1], *junit("-c", "holdfast.LazyOpenOnRedis"))
+    run("java", *junit("-c", "holdfast.LazyOpenOnRedis"))
 
 
 def test_java_has_metrics_and_logs(run, tmp_path):
     with holdfast.Store("memory:") as store:
         lines = [line for line in store.metrics().splitlines() if "{prefix=" not in line]
     (tmp_path / "metrics").write_text("\n".join(lines))
-    run(JAVAS[-1], f"-Dmetrics={tmp_path}/metrics", *junit("-c", "holdfast.MetricsInOwnJvm"), cwd=ROOT)
+    run("java", f"-Dmetrics={tmp_path}/metrics", *junit("-c", "holdfast.MetricsInOwnJvm"), cwd=ROOT)
 
 
 def test_java_recipes_for_metrics_are_those_that_run():
@@ -95,7 +90,7 @@ def test_java_with_spring(run, database, kind):
 @slow
 @pytest.mark.parametrize("kind", ["redis", "postgresql"])
 def test_java_thread_locks_on_a_server(run, server, kind):
-    run(JAVAS[-1], f"-Dstore={server(kind)}", *junit("-c", "holdfast.ThreadLockTest"))
+    run("java", f"-Dstore={server(kind)}", *junit("-c", "holdfast.ThreadLockTest"))
 
 
 @slow

@@ -22,13 +22,13 @@ INSTALLING = "docs/operation/install.md"
 POM = """<project>
   <modelVersion>4.0.0</modelVersion>
   <groupId>shop</groupId><artifactId>order</artifactId><version>1</version>
-  <properties><maven.compiler.release>17</maven.compiler.release></properties>
+  <properties><maven.compiler.release>25</maven.compiler.release></properties>
   {}
   <build><plugins>
-    <plugin><artifactId>maven-compiler-plugin</artifactId><version>3.15.0</version></plugin>
+    <plugin><artifactId>maven-compiler-plugin</artifactId><version>3.16.0</version></plugin>
     <plugin>
       <groupId>org.springframework.boot</groupId><artifactId>spring-boot-maven-plugin</artifactId>
-      <version>3.5.16</version>
+      <version>4.2.1</version>
       <executions><execution><goals><goal>repackage</goal></goals></execution></executions>
     </plugin>
   </plugins></build>
@@ -144,7 +144,7 @@ public class Shop {
 """
 STARTERS = f"""<dependencies>
   <dependency>
-    <groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter</artifactId><version>3.5.16</version>
+    <groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter</artifactId><version>4.2.1</version>
   </dependency>
   <dependency>
     <groupId>{GROUP}</groupId><artifactId>holdfast-spring-boot-starter</artifactId>

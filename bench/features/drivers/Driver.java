@@ -159,7 +159,8 @@ public class Driver {
 
     static Connection connect(URI url) throws SQLException {
         String address = url.getScheme().replace("mysql", "mariadb") + "://" + url.getHost() + ":" + url.getPort();
-        Connection db = DriverManager.getConnection("jdbc:" + address + url.getPath(), url.getUserInfo(), "");
+        String jdbcUrl = "jdbc:" + address + url.getPath() + "?sslMode=disable";
+        Connection db = DriverManager.getConnection(jdbcUrl, url.getUserInfo(), "");
         opened.push(db);
         return db;
     }

@@ -21,6 +21,7 @@ public class SpringAgent implements Agent.Library {
         HikariDataSource pool = new HikariDataSource();
         pool.setJdbcUrl("jdbc:" + driver + "://" + uri.getHost() + ":" + uri.getPort() + uri.getPath());
         pool.setUsername(uri.getUserInfo());
+        pool.addDataSourceProperty("sslMode", "disable");
 
         String schema = "org/springframework/integration/jdbc/schema-" + uri.getScheme() + ".sql";
         new ResourceDatabasePopulator(new ClassPathResource(schema)).execute(pool);

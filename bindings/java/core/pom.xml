@@ -29,43 +29,43 @@
   <!-- A program that uses the client gets none of these. It is compiled against those that are provided. -->
   <dependencies>
     <dependency>
-      <groupId>org.springframework</groupId><artifactId>spring-orm</artifactId><version>7.0.11</version>
+      <groupId>org.springframework</groupId><artifactId>spring-orm</artifactId><version>7.1.1</version>
       <scope>provided</scope>
     </dependency>
     <dependency>
-      <groupId>org.hibernate.orm</groupId><artifactId>hibernate-core</artifactId><version>7.4.15.Final</version>
+      <groupId>org.hibernate.orm</groupId><artifactId>hibernate-core</artifactId><version>7.4.18.Final</version>
       <scope>provided</scope>
     </dependency>
     <dependency>
-      <groupId>org.mybatis</groupId><artifactId>mybatis</artifactId><version>3.5.19</version>
+      <groupId>org.mybatis</groupId><artifactId>mybatis</artifactId><version>3.6.0</version>
       <scope>provided</scope>
     </dependency>
     <dependency>
-      <groupId>org.mybatis</groupId><artifactId>mybatis-spring</artifactId><version>4.0.0</version>
+      <groupId>org.mybatis</groupId><artifactId>mybatis-spring</artifactId><version>4.1.0</version>
       <scope>provided</scope>
     </dependency>
     <dependency>
-      <groupId>org.springframework</groupId><artifactId>spring-context</artifactId><version>7.0.11</version>
+      <groupId>org.springframework</groupId><artifactId>spring-context</artifactId><version>7.1.1</version>
       <scope>test</scope>
     </dependency>
     <dependency>
-      <groupId>org.junit.platform</groupId><artifactId>junit-platform-console</artifactId><version>6.0.3</version>
+      <groupId>org.junit.platform</groupId><artifactId>junit-platform-console</artifactId><version>6.1.3</version>
       <scope>test</scope>
     </dependency>
     <dependency>
-      <groupId>org.junit.jupiter</groupId><artifactId>junit-jupiter</artifactId><version>6.0.3</version>
+      <groupId>org.junit.jupiter</groupId><artifactId>junit-jupiter</artifactId><version>6.1.3</version>
       <scope>test</scope>
     </dependency>
     <dependency>
-      <groupId>tools.jackson.core</groupId><artifactId>jackson-databind</artifactId><version>3.1.8</version>
+      <groupId>tools.jackson.core</groupId><artifactId>jackson-databind</artifactId><version>3.3.1</version>
       <scope>test</scope>
     </dependency>
     <dependency>
-      <groupId>org.postgresql</groupId><artifactId>postgresql</artifactId><version>42.7.14</version>
+      <groupId>org.postgresql</groupId><artifactId>postgresql</artifactId><version>42.7.15</version>
       <scope>test</scope>
     </dependency>
     <dependency>
-      <groupId>org.mariadb.jdbc</groupId><artifactId>mariadb-java-client</artifactId><version>3.5.6</version>
+      <groupId>org.mariadb.jdbc</groupId><artifactId>mariadb-java-client</artifactId><version>4.0.0</version>
       <scope>test</scope>
     </dependency>
   </dependencies>
@@ -100,7 +100,7 @@
         <plugins>
           <plugin>
             <groupId>org.codehaus.mojo</groupId><artifactId>build-helper-maven-plugin</artifactId>
-            <version>3.6.0</version>
+            <version>3.8.0</version>
             <executions>
               <execution><goals><goal>attach-artifact</goal></goals></execution>
             </executions>

@@ -16,7 +16,7 @@
       <version>${project.version}</version>
     </dependency>
     <dependency>
-      <groupId>net.javacrumbs.shedlock</groupId><artifactId>shedlock-core</artifactId><version>6.6.1</version>
+      <groupId>net.javacrumbs.shedlock</groupId><artifactId>shedlock-core</artifactId><version>7.12.0</version>
       <scope>provided</scope>
     </dependency>
     <dependency>

@@ -13,7 +13,7 @@
   <!-- One jar serves both. It is compiled against Boot 3, and an application's own Boot replaces these versions. -->
   <properties>
     <boot3.version>3.5.16</boot3.version>
-    <boot4.version>4.1.3</boot4.version>
+    <boot4.version>4.2.1</boot4.version>
   </properties>
   <dependencies>
     <dependency>
@@ -53,20 +53,20 @@
       <scope>provided</scope>
     </dependency>
     <dependency>
-      <groupId>tools.jackson.core</groupId><artifactId>jackson-databind</artifactId><version>3.1.8</version>
+      <groupId>tools.jackson.core</groupId><artifactId>jackson-databind</artifactId><version>3.3.1</version>
       <scope>provided</scope>
     </dependency>
     <dependency>
-      <groupId>org.mybatis</groupId><artifactId>mybatis</artifactId><version>3.5.19</version>
+      <groupId>org.mybatis</groupId><artifactId>mybatis</artifactId><version>3.6.0</version>
       <scope>provided</scope>
     </dependency>
     <dependency>
-      <groupId>net.javacrumbs.shedlock</groupId><artifactId>shedlock-core</artifactId><version>6.6.1</version>
+      <groupId>net.javacrumbs.shedlock</groupId><artifactId>shedlock-core</artifactId><version>7.12.0</version>
       <scope>provided</scope>
     </dependency>
     <dependency>
       <groupId>org.springframework.integration</groupId><artifactId>spring-integration-core</artifactId>
-      <version>7.1.3</version><scope>provided</scope>
+      <version>7.2.0</version><scope>provided</scope>
       <exclusions>
         <exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion>
       </exclusions>

@@ -17,11 +17,11 @@
     </dependency>
     <dependency>
       <groupId>org.springframework.integration</groupId><artifactId>spring-integration-core</artifactId>
-      <version>7.0.8</version>
+      <version>7.2.0</version>
       <scope>provided</scope>
     </dependency>
     <dependency>
-      <groupId>org.junit.jupiter</groupId><artifactId>junit-jupiter</artifactId><version>6.0.3</version>
+      <groupId>org.junit.jupiter</groupId><artifactId>junit-jupiter</artifactId><version>6.1.3</version>
       <scope>test</scope>
     </dependency>
   </dependencies>

@@ -5,17 +5,18 @@
   <parent>
     <groupId>org.springframework.boot</groupId>
     <artifactId>spring-boot-starter-parent</artifactId>
-    <version>4.1.3</version>
+    <version>4.2.1</version>
     <relativePath/>
   </parent>
   <groupId>holdfast</groupId>
   <artifactId>cabinets-redisson</artifactId>
   <version>1</version>
+  <properties><java.version>25</java.version></properties>
   <dependencies>
     <dependency>
       <groupId>org.redisson</groupId>
       <artifactId>redisson-spring-boot-starter</artifactId>
-      <version>4.7.0</version>
+      <version>4.9.0</version>
     </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId>

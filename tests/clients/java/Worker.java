@@ -36,7 +36,7 @@ final class Worker {
     static String jdbcUrl(String url) {
         URI uri = URI.create(url.replace("mysql:", "mariadb:"));
         return "jdbc:" + uri.getScheme() + "://127.0.0.1:" + uri.getPort() + uri.getPath()
-                + "?user=" + uri.getUserInfo();
+                + "?sslMode=disable&user=" + uri.getUserInfo();
     }
 
     static int query(String sql) throws SQLException {

@@ -8,57 +8,57 @@
   <version>1</version>
   <dependencies>
     <dependency>
-      <groupId>org.springframework</groupId><artifactId>spring-orm</artifactId><version>7.0.11</version>
+      <groupId>org.springframework</groupId><artifactId>spring-orm</artifactId><version>7.1.1</version>
     </dependency>
     <dependency>
-      <groupId>org.springframework</groupId><artifactId>spring-context</artifactId><version>7.0.11</version>
+      <groupId>org.springframework</groupId><artifactId>spring-context</artifactId><version>7.1.1</version>
     </dependency>
     <dependency>
-      <groupId>org.hibernate.orm</groupId><artifactId>hibernate-core</artifactId><version>7.4.15.Final</version>
+      <groupId>org.hibernate.orm</groupId><artifactId>hibernate-core</artifactId><version>7.4.18.Final</version>
     </dependency>
     <dependency>
-      <groupId>org.hibernate.orm</groupId><artifactId>hibernate-jcache</artifactId><version>7.4.15.Final</version>
+      <groupId>org.hibernate.orm</groupId><artifactId>hibernate-jcache</artifactId><version>7.4.18.Final</version>
     </dependency>
     <dependency>
-      <groupId>com.github.ben-manes.caffeine</groupId><artifactId>jcache</artifactId><version>3.2.3</version>
+      <groupId>com.github.ben-manes.caffeine</groupId><artifactId>jcache</artifactId><version>3.3.1</version>
     </dependency>
     <dependency>
-      <groupId>org.mybatis</groupId><artifactId>mybatis</artifactId><version>3.5.19</version>
+      <groupId>org.mybatis</groupId><artifactId>mybatis</artifactId><version>3.6.0</version>
     </dependency>
     <dependency>
-      <groupId>org.mybatis</groupId><artifactId>mybatis-spring</artifactId><version>4.0.0</version>
+      <groupId>org.mybatis</groupId><artifactId>mybatis-spring</artifactId><version>4.1.0</version>
     </dependency>
     <dependency>
-      <groupId>com.zaxxer</groupId><artifactId>HikariCP</artifactId><version>7.0.2</version>
+      <groupId>com.zaxxer</groupId><artifactId>HikariCP</artifactId><version>7.1.0</version>
     </dependency>
     <dependency>
-      <groupId>com.alibaba</groupId><artifactId>druid</artifactId><version>1.2.27</version>
+      <groupId>com.alibaba</groupId><artifactId>druid</artifactId><version>1.2.28</version>
     </dependency>
     <dependency>
-      <groupId>org.postgresql</groupId><artifactId>postgresql</artifactId><version>42.7.14</version>
+      <groupId>org.postgresql</groupId><artifactId>postgresql</artifactId><version>42.7.15</version>
     </dependency>
     <dependency>
-      <groupId>org.mariadb.jdbc</groupId><artifactId>mariadb-java-client</artifactId><version>3.5.6</version>
+      <groupId>org.mariadb.jdbc</groupId><artifactId>mariadb-java-client</artifactId><version>4.0.0</version>
     </dependency>
     <dependency>
-      <groupId>com.mysql</groupId><artifactId>mysql-connector-j</artifactId><version>9.6.0</version>
+      <groupId>com.mysql</groupId><artifactId>mysql-connector-j</artifactId><version>26.10.0</version>
     </dependency>
     <dependency>
-      <groupId>tools.jackson.core</groupId><artifactId>jackson-databind</artifactId><version>3.1.8</version>
+      <groupId>tools.jackson.core</groupId><artifactId>jackson-databind</artifactId><version>3.3.1</version>
     </dependency>
     <dependency>
-      <groupId>org.slf4j</groupId><artifactId>slf4j-nop</artifactId><version>2.0.17</version>
+      <groupId>org.slf4j</groupId><artifactId>slf4j-nop</artifactId><version>2.0.20</version>
     </dependency>
     <dependency>
-      <groupId>org.junit.platform</groupId><artifactId>junit-platform-console</artifactId><version>6.0.3</version>
+      <groupId>org.junit.platform</groupId><artifactId>junit-platform-console</artifactId><version>6.1.3</version>
     </dependency>
     <dependency>
-      <groupId>org.junit.jupiter</groupId><artifactId>junit-jupiter</artifactId><version>6.0.3</version>
+      <groupId>org.junit.jupiter</groupId><artifactId>junit-jupiter</artifactId><version>6.1.3</version>
     </dependency>
   </dependencies>
   <build>
     <plugins>
-      <plugin><artifactId>maven-dependency-plugin</artifactId><version>3.10.0</version></plugin>
+      <plugin><artifactId>maven-dependency-plugin</artifactId><version>3.11.0</version></plugin>
     </plugins>
   </build>
 </project>

@@ -12,6 +12,7 @@
   <groupId>holdfast</groupId>
   <artifactId>actuator3-tests</artifactId>
   <version>1</version>
+  <properties><java.version>25</java.version></properties>
   <dependencies>
     <dependency>
       <groupId>${holdfast.group}</groupId><artifactId>holdfast-spring-boot-starter</artifactId>

@@ -12,6 +12,7 @@
   <groupId>holdfast</groupId>
   <artifactId>libraries-tests</artifactId>
   <version>1</version>
+  <properties><java.version>25</java.version></properties>
   <dependencies>
     <dependency>
       <groupId>${holdfast.group}</groupId><artifactId>holdfast-spring-boot-starter</artifactId>
@@ -26,13 +27,13 @@
     <dependency><groupId>org.flywaydb</groupId><artifactId>flyway-mysql</artifactId></dependency>
     <dependency><groupId>org.liquibase</groupId><artifactId>liquibase-core</artifactId></dependency>
     <dependency>
-      <groupId>com.baomidou</groupId><artifactId>dynamic-datasource-spring</artifactId><version>4.3.1</version>
+      <groupId>com.baomidou</groupId><artifactId>dynamic-datasource-spring</artifactId><version>4.6.0</version>
     </dependency>
     <dependency>
-      <groupId>org.apache.shardingsphere</groupId><artifactId>shardingsphere-jdbc</artifactId><version>5.5.2</version>
+      <groupId>org.apache.shardingsphere</groupId><artifactId>shardingsphere-jdbc</artifactId><version>5.5.3</version>
     </dependency>
     <dependency>
-      <groupId>org.apache.seata</groupId><artifactId>seata-all</artifactId><version>2.2.0</version>
+      <groupId>org.apache.seata</groupId><artifactId>seata-all</artifactId><version>2.7.0</version>
       <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
     </dependency>
     <dependency><groupId>org.jetbrains.kotlinx</groupId><artifactId>kotlinx-coroutines-core-jvm</artifactId></dependency>

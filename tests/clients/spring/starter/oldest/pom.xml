@@ -6,13 +6,13 @@
   <parent>
     <groupId>org.springframework.boot</groupId>
     <artifactId>spring-boot-starter-parent</artifactId>
-    <version>3.2.0</version>
+    <version>3.4.4</version>
     <relativePath/>
   </parent>
   <groupId>holdfast</groupId>
   <artifactId>oldest-tests</artifactId>
   <version>1</version>
-  <properties><junit-jupiter.version>5.12.2</junit-jupiter.version></properties>
+  <properties><java.version>25</java.version></properties>
   <dependencies>
     <dependency>
       <groupId>${holdfast.group}</groupId><artifactId>holdfast-spring-boot-starter</artifactId>

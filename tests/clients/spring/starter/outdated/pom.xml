@@ -6,27 +6,20 @@
   <parent>
     <groupId>org.springframework.boot</groupId>
     <artifactId>spring-boot-starter-parent</artifactId>
-    <version>3.0.13</version>
+    <version>3.3.13</version>
     <relativePath/>
   </parent>
   <groupId>holdfast</groupId>
   <artifactId>outdated-tests</artifactId>
   <version>1</version>
-  <properties><junit-jupiter.version>5.12.2</junit-jupiter.version></properties>
+  <properties><java.version>25</java.version></properties>
   <dependencies>
     <dependency>
       <groupId>${holdfast.group}</groupId><artifactId>holdfast-spring-boot-starter</artifactId>
       <version>${holdfast.version}</version>
     </dependency>
     <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-data-jpa</artifactId></dependency>
-    <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-json</artifactId></dependency>
     <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-test</artifactId></dependency>
-    <dependency>
-      <groupId>org.springframework.retry</groupId><artifactId>spring-retry</artifactId><version>2.0.13</version>
-    </dependency>
-    <dependency>
-      <groupId>org.mybatis.spring.boot</groupId><artifactId>mybatis-spring-boot-starter</artifactId><version>3.0.5</version>
-    </dependency>
     <dependency><groupId>org.postgresql</groupId><artifactId>postgresql</artifactId></dependency>
     <dependency><groupId>org.junit.platform</groupId><artifactId>junit-platform-console</artifactId></dependency>
   </dependencies>

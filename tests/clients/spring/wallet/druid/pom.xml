@@ -1,20 +1,21 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!-- SPDX-License-Identifier: MIT -->
-<!-- Other libraries for the same wallet: an older Boot, Druid, dynamic-datasource and MyBatis-Plus. -->
+<!-- Other libraries for the same wallet: Boot 3, Druid, dynamic-datasource and MyBatis-Plus. -->
 <project>
   <modelVersion>4.0.0</modelVersion>
   <parent>
     <groupId>org.springframework.boot</groupId>
     <artifactId>spring-boot-starter-parent</artifactId>
-    <version>3.2.12</version>
+    <version>3.5.16</version>
     <relativePath/>
   </parent>
   <groupId>holdfast</groupId>
   <artifactId>wallet-druid</artifactId>
   <version>1</version>
+  <properties><java.version>25</java.version></properties>
   <dependencies>
     <dependency>
-      <groupId>org.redisson</groupId><artifactId>redisson-spring-boot-starter</artifactId><version>3.27.2</version>
+      <groupId>org.redisson</groupId><artifactId>redisson-spring-boot-starter</artifactId><version>3.52.0</version>
     </dependency>
     <dependency>
       <groupId>${holdfast.group}</groupId><artifactId>holdfast-spring-boot-starter</artifactId>
@@ -28,11 +29,11 @@
     </dependency>
     <dependency>
       <groupId>com.baomidou</groupId><artifactId>mybatis-plus-spring-boot3-starter</artifactId>
-      <version>3.5.12</version>
+      <version>3.5.19</version>
     </dependency>
     <dependency>
       <groupId>com.baomidou</groupId><artifactId>dynamic-datasource-spring-boot3-starter</artifactId>
-      <version>4.5.0</version>
+      <version>4.6.0</version>
     </dependency>
     <dependency>
       <groupId>com.alibaba</groupId><artifactId>druid</artifactId>

@@ -20,7 +20,7 @@ record Server(String jdbcUrl, String driver, String initSql) {
             return new Server("jdbc:postgresql" + place + "&sslmode=disable", "org.postgresql.Driver", null);
         }
         if (isMariadb(uri)) {
-            String ofMariadb = "jdbc:mariadb" + place + "&allowPublicKeyRetrieval=true";
+            String ofMariadb = "jdbc:mariadb" + place + "&sslMode=disable&allowPublicKeyRetrieval=true";
             return new Server(ofMariadb, "org.mariadb.jdbc.Driver", charset == null ? null : "SET NAMES " + charset);
         }
         String options = "&sslMode=DISABLED&allowPublicKeyRetrieval=true";

@@ -10,7 +10,7 @@
     <dependency>
       <groupId>org.redisson</groupId>
       <artifactId>redisson</artifactId>
-      <version>4.7.0</version>
+      <version>4.9.0</version>
     </dependency>
   </dependencies>
   <build>
@@ -19,7 +19,7 @@
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-dependency-plugin</artifactId>
-          <version>3.6.1</version>
+          <version>3.11.0</version>
         </plugin>
       </plugins>
     </pluginManagement>

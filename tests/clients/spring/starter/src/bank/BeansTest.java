@@ -15,6 +15,7 @@ import holdfast.spring.Locked;
 import holdfast.spring.Once;
 import holdfast.spring.TenantPrefix;
 import java.io.InputStream;
+import java.net.URI;
 import java.net.URL;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -211,7 +212,8 @@ class BeansTest {
     @Test
     void theJarHasMetadataForTheIde() throws Exception {
         URL jar = Once.class.getProtectionDomain().getCodeSource().getLocation();
-        try (InputStream file = new URL("jar:" + jar + "!/META-INF/spring-configuration-metadata.json").openStream()) {
+        URI metadata = URI.create("jar:" + jar + "!/META-INF/spring-configuration-metadata.json");
+        try (InputStream file = metadata.toURL().openStream()) {
             assertThat(new String(file.readAllBytes(), StandardCharsets.UTF_8))
                     .contains("\"holdfast.url\"", "URL of the store", "\"holdfast.guards.install\"")
                     .contains("\"holdfast.lazy\"");

@@ -54,9 +54,7 @@ class PoolTest {
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
     void aHolderWithoutAConnectionLetsAJoinerPassAndLocksAgain(boolean isLazy) {
-        var lazy = new LazyConnectionDataSourceProxy();
-        lazy.setTargetDataSource(pool); // in Spring 6.1.1, the other constructor connects at once
-        DataSource source = isLazy ? lazy : pool;
+        DataSource source = isLazy ? new LazyConnectionDataSourceProxy(pool) : pool;
         application(source).run(context -> {
             Teller teller = context.getBean(Teller.class);
             Store store = context.getBean(Store.class);

@@ -71,7 +71,7 @@ public final class SpringGuards {
      *
      * <p>On MySQL, set savepoints through Spring, as with {@code NESTED}, and not on the connection. A rollback to a
      * savepoint from before the first lock looks like a deadlock unless Holdfast sees that savepoint. It sees those of
-     * {@link #onceIn} and of Spring 6.2 and later, and with the starter also those of {@code NESTED} in Spring 6.1.
+     * {@link #onceIn} and of Spring.
      *
      * @param names the names of the locks
      * @param options {@link Option#waitAtMost}, by default 10 s, and {@link Option#refresh}

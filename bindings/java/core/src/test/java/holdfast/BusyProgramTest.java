@@ -3,7 +3,6 @@ package holdfast;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.lang.management.ManagementFactory;
 import java.lang.management.ThreadInfo;
@@ -32,7 +31,7 @@ class BusyProgramTest {
     final Set<Thread> threadsOfCallers = ConcurrentHashMap.newKeySet();
     volatile boolean isOver;
 
-    /** From Java 24 on, all who queue for a monitor behind a virtual thread must wait until it gets a carrier. */
+    /** All who queue for a monitor behind a virtual thread must wait until it gets a carrier. */
     @Test
     void callersShareLocksOnlyWhereVirtualThreadsNeverGo() throws Exception {
         Set<String> shared = new TreeSet<>();
@@ -49,9 +48,8 @@ class BusyProgramTest {
 
     @Test
     void virtualThreadsNeverEnterTheConversation() throws Exception {
-        assumeTrue(Runtime.version().feature() >= 21, "this Java has no virtual threads");
         try (Store store = Support.open()) {
-            startCallers(store, Support.threadPerTask());
+            startCallers(store, Executors.newVirtualThreadPerTaskExecutor());
             for (int sample = 0; sample < 300; sample++) {
                 for (Thread caller : threadsOfCallers) {
                     assertFalse(isIn(caller.getStackTrace(), "holdfast.internal.agent.Conversation.*"));

@@ -106,7 +106,7 @@ class StoreTest {
 
     @Test
     void threadsExcludeEachOther() throws Exception {
-        ExecutorService threads = Support.threadPerTask();
+        ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor();
         Callable<Void> turn = () -> {
             store.asLock("a").lock();
             int seen = counter;

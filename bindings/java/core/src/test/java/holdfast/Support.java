@@ -13,8 +13,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.UUID;
 import java.util.concurrent.Callable;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.function.Executable;
@@ -71,11 +69,5 @@ final class Support {
             assertTrue(deadline.left() > 0, "waited in vain");
             Thread.sleep(10);
         }
-    }
-
-    /** Its threads are virtual from Java 21 on. */
-    static ExecutorService threadPerTask() throws ReflectiveOperationException {
-        String factory = Runtime.version().feature() >= 21 ? "newVirtualThreadPerTaskExecutor" : "newCachedThreadPool";
-        return (ExecutorService) Executors.class.getMethod(factory).invoke(null);
     }
 }

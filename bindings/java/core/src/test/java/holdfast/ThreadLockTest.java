@@ -26,6 +26,7 @@ import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -234,7 +235,7 @@ class ThreadLockTest {
             read.unlock();
             return null;
         };
-        ExecutorService threads = Support.threadPerTask();
+        ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor();
         for (int i = 0; i < 200; i++) {
             Future<Void> call = threads.submit(turn);
             LockSupport.parkNanos(5000L * i);

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MIT
 package holdfast.spring;
 
-import holdfast.internal.spring.thread.SpringSavepoints;
 import org.apache.commons.logging.LogFactory;
 import org.springframework.beans.factory.BeanFactory;
 import org.springframework.cache.Cache;
 import org.springframework.cache.interceptor.CacheInterceptor;
+import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /**
@@ -55,7 +55,7 @@ class CacheUndo extends CacheInterceptor {
     }
 
     /** Its order puts it before the release of the lock. */
-    private record Rollback(Runnable eviction) implements SpringSavepoints {
+    private record Rollback(Runnable eviction) implements TransactionSynchronization {
         @Override
         public int getOrder() {
             return HIGHEST_PRECEDENCE;

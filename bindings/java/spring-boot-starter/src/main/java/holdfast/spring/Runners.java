@@ -61,7 +61,8 @@ final class Runners {
     Runner of(Settings settings, Class<?> targetClass, TransactionAdvice advice) {
         if (advice != null && !hasGuards) WithoutGuards.requirePossible(settings);
         if (owner != null && (advice == null || settings.needsStore())) owner.require(Methods.nameOf(settings.method));
-        Type type = settings.isOnce() ? resolve(settings.method.getGenericReturnType(), targetClass) : null;
+        Type declared = settings.method.getGenericReturnType();
+        Type type = settings.isOnce() ? GenericTypeResolver.resolveType(declared, targetClass) : null;
         ResultForm<?> form = type == null ? null : ResultForm.of(type, settings.returnsCopy(), json);
         String problem = type == null ? null : findUnreadable(settings.method, ResolvableType.forType(type));
         if (problem != null) throw new IllegalStateException(problem);
@@ -79,20 +80,6 @@ final class Runners {
         SpringLocks inMemory = databases.isInMemory(manager) ? locks : null;
         return new LockingManager(
                 manager, Databases.dataSourceOf(manager), databases.transactionsOf(manager), outer, inMemory);
-    }
-
-    /** Spring 6.1 alone would make {@code Map<String, List>} of {@code Map<String, List<Long>>}. */
-    private static Type resolve(Type type, Class<?> targetClass) {
-        Type resolved = GenericTypeResolver.resolveType(type, targetClass);
-        if (resolved == type || !(type instanceof ParameterizedType declared)) return resolved;
-        ResolvableType[] arguments =
-                ResolvableType.forType(resolved).getGenerics().clone();
-        for (int i = 0; i < arguments.length; i++) {
-            Type inner = declared.getActualTypeArguments()[i];
-            if (inner instanceof ParameterizedType) arguments[i] = ResolvableType.forType(resolve(inner, targetClass));
-        }
-        Class<?> raw = (Class<?>) declared.getRawType();
-        return ResolvableType.forClassWithGenerics(raw, arguments).getType();
     }
 
     private Runner withForm(Settings settings, Class<?> targetClass, ResultForm<?> form, TransactionAdvice advice) {

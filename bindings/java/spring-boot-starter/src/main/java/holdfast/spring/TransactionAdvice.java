@@ -118,19 +118,11 @@ record TransactionAdvice(
      * the method would run in a second transaction, beside the guarded one.
      */
     PlatformTransactionManager manager() {
-        Object[] arguments = {attribute, targetClass};
-        Method determine = findDetermine(TransactionAttribute.class, Class.class);
-        if (determine == null) { // before Spring 6.2
-            arguments = new Object[] {attribute};
-            determine = findDetermine(TransactionAttribute.class);
-        }
+        Method determine = ReflectionUtils.findMethod(
+                TransactionAspectSupport.class, "determineTransactionManager", TransactionAttribute.class, Class.class);
         ReflectionUtils.makeAccessible(determine);
-        Object manager = ReflectionUtils.invokeMethod(determine, interceptor, arguments);
+        Object manager = ReflectionUtils.invokeMethod(determine, interceptor, attribute, targetClass);
         if (manager instanceof PlatformTransactionManager blocking) return blocking;
         throw new IllegalArgumentException("its transaction manager is reactive, and a guard needs JDBC");
-    }
-
-    private static Method findDetermine(Class<?>... parameters) {
-        return ReflectionUtils.findMethod(TransactionAspectSupport.class, "determineTransactionManager", parameters);
     }
 }

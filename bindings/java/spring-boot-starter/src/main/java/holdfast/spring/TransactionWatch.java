@@ -4,7 +4,6 @@ package holdfast.spring;
 import holdfast.Store;
 import holdfast.internal.bridge.Bridge;
 import holdfast.internal.spring.locks.SpringLocks;
-import holdfast.internal.spring.thread.SpringSavepoints;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -17,22 +16,15 @@ import org.springframework.transaction.TransactionExecution;
 import org.springframework.transaction.TransactionExecutionListener;
 import org.springframework.transaction.support.AbstractPlatformTransactionManager;
 import org.springframework.transaction.support.AbstractTransactionStatus;
-import org.springframework.util.Assert;
-import org.springframework.util.ClassUtils;
 
 /** Lets each store's locks notice transactions, and each transaction manager report its begins and ends. */
 final class TransactionWatch implements BeanPostProcessor, PriorityOrdered {
-
-    private static final boolean HAS_LISTENERS = ClassUtils.isPresent(
-            "org.springframework.transaction.TransactionExecutionListener", TransactionWatch.class.getClassLoader());
-
     final OuterTransactions outer = new OuterTransactions();
 
     private final boolean hasGuards;
     private final List<SpringLocks> stores = new CopyOnWriteArrayList<>();
 
     TransactionWatch(Switches switches) {
-        Assert.state(HAS_LISTENERS, "this Spring is too old to report its transactions; use Spring Boot 3.2 or later");
         hasGuards = switches.hasGuards();
         if (!hasGuards) LogFactory.getLog(TransactionWatch.class).warn(WithoutGuards.WARNING);
     }
@@ -76,7 +68,6 @@ final class TransactionWatch implements BeanPostProcessor, PriorityOrdered {
         @Override
         public void afterBegin(TransactionExecution transaction, Throwable failure) {
             stores.forEach(SpringLocks::afterConnect);
-            if (failure == null && transaction.isNested()) SpringSavepoints.report(each -> each.savepoint(transaction));
             if (failure != null || !transaction.isNewTransaction()) return;
             OuterTransactions.noteBegin(manager);
             LockContext.afterBegin();
@@ -86,11 +77,6 @@ final class TransactionWatch implements BeanPostProcessor, PriorityOrdered {
         @Override
         public void afterCommit(TransactionExecution transaction, Throwable failure) {
             if (failure == null && canWrite(transaction)) LockContext.noteCommit();
-        }
-
-        @Override
-        public void beforeRollback(TransactionExecution transaction) {
-            if (transaction.isNested()) SpringSavepoints.report(each -> each.savepointRollback(transaction));
         }
 
         @Override

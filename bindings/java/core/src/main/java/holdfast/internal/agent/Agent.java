@@ -4,7 +4,6 @@ package holdfast.internal.agent;
 import holdfast.internal.base.Deadline;
 import holdfast.internal.base.Inbox;
 import holdfast.internal.base.Interrupts;
-import holdfast.internal.base.VirtualThreads;
 import holdfast.internal.counts.Tally;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -122,7 +121,7 @@ public final class Agent {
     }
 
     private void submit(Runnable step) {
-        if (VirtualThreads.isCurrent()) inbox.execute(step);
+        if (Thread.currentThread().isVirtual()) inbox.execute(step);
         else inbox.executeHereIfIdle(step);
     }
 

@@ -67,7 +67,7 @@ final class Launcher {
 
     private static AgentProcess run(List<String> words) throws IOException {
         List<String> command = new ArrayList<>(words);
-        if (!words.get(words.size() - 1).equals("serve")) command.add("serve");
+        if (!words.getLast().equals("serve")) command.add("serve");
         ProcessBuilder builder = new ProcessBuilder(command);
         builder.environment().put("HOLDFAST_AGENT_FOR", programName());
         if (!Platform.IS_WINDOWS) builder.redirectError(ProcessBuilder.Redirect.INHERIT);

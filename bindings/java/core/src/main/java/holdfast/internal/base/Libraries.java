@@ -12,16 +12,8 @@ public final class Libraries {
             HAS_SPRING && has("org.springframework.jdbc.datasource.ConnectionHolder");
     public static final boolean HAS_SPRING_JPA = HAS_SPRING && has("org.springframework.orm.jpa.EntityManagerHolder");
     public static final boolean HAS_HIBERNATE = HAS_SPRING_JPA && has("org.hibernate.Session");
-    /** Hibernate 6 or later. */
-    public static final boolean HAS_RECENT_HIBERNATE = HAS_HIBERNATE && has("org.hibernate.query.SelectionQuery");
-
-    /** Hibernate 6.2 or later. */
-    public static final boolean HAS_HIBERNATE_OBSERVERS =
-            has("org.hibernate.resource.transaction.spi.TransactionObserver");
-
-    /** Spring 6.1 or later. */
-    public static final boolean HAS_SPRING_LISTENERS =
-            has("org.springframework.transaction.ConfigurableTransactionManager");
+    /** Hibernate 6.6 or later. */
+    public static final boolean HAS_RECENT_HIBERNATE = HAS_HIBERNATE && has("org.hibernate.annotations.ConcreteProxy");
 
     public static final boolean HAS_MYBATIS =
             HAS_SPRING && has("org.mybatis.spring.SqlSessionHolder") && has("org.apache.ibatis.session.SqlSession");

@@ -120,7 +120,7 @@ public final class Schema {
             steps.forEach(database::send);
         } catch (HoldfastException e) {
             try {
-                database.send(steps.get(steps.size() - 1));
+                database.send(steps.getLast());
             } catch (HoldfastException ofRestoring) {
                 e.addSuppressed(ofRestoring);
             }

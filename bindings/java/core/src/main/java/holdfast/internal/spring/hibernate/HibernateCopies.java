@@ -21,14 +21,11 @@ import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.persister.entity.EntityPersister;
 import org.hibernate.type.ComponentType;
 import org.hibernate.type.Type;
-import org.springframework.util.ClassUtils;
 
 /** Entities as the database has them now. A second session reads them on the same connection, a class at a time. */
 final class HibernateCopies implements AutoCloseable {
     private static final int IDS_IN_QUERY = 500;
     private static final String FETCH_GRAPH = "jakarta.persistence.fetchgraph";
-    /** Hibernate 6.3 or later. */
-    private static final boolean HAS_BATCH_SIZE = ClassUtils.hasMethod(Session.class, "setFetchBatchSize", int.class);
 
     private final Session reader;
 
@@ -36,7 +33,7 @@ final class HibernateCopies implements AutoCloseable {
         reader = session.sessionWithOptions().connection().openSession();
         reader.setCacheMode(CacheMode.IGNORE);
         reader.setHibernateFlushMode(FlushMode.MANUAL);
-        if (HAS_BATCH_SIZE) reader.setFetchBatchSize(IDS_IN_QUERY);
+        reader.setFetchBatchSize(IDS_IN_QUERY);
     }
 
     /** Enables these filters and no others. */

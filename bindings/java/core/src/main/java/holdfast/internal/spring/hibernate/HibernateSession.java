@@ -24,7 +24,7 @@ import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
-/** The part of {@code Sessions} that needs Hibernate 6 or later, for one session. */
+/** The part of {@code Sessions} that needs Hibernate 6.6 or later, for one session. */
 public final class HibernateSession {
     private static final String RETRIEVE_MODE = "jakarta.persistence.cache.retrieveMode";
 
@@ -153,7 +153,7 @@ public final class HibernateSession {
         private boolean isLast() {
             try {
                 List<?> observers = HibernateInternals.observersOf(coordinator);
-                return observers.get(observers.size() - 1) == this;
+                return observers.getLast() == this;
             } catch (RuntimeException e) {
                 return false;
             }

@@ -31,7 +31,7 @@ final class HibernateStart {
     public static final class Hook implements Integrator {
         @Override
         public void integrate(Metadata metadata, BootstrapContext context, SessionFactoryImplementor factory) {
-            if (Libraries.HAS_RECENT_HIBERNATE && Libraries.HAS_HIBERNATE_OBSERVERS) prepare(factory);
+            if (Libraries.HAS_RECENT_HIBERNATE) prepare(factory);
         }
 
         /** Hibernate 5 would not start without this form. */

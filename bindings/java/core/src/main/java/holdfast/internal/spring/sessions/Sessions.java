@@ -13,12 +13,16 @@ import java.util.List;
 import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
+import org.springframework.util.ClassUtils;
 
 /**
  * The sessions of MyBatis and JPA that Spring has bound to the calling thread. They answer reads from their caches, and
  * delay writes. This class needs only spring-tx, and asks those libraries that the program has.
  */
 public final class Sessions {
+    private static final boolean REPORTS_SAVEPOINTS =
+            ClassUtils.hasMethod(TransactionSynchronization.class, "savepointRollback", Object.class);
+
     /** It marks a transaction that has a guard. Spring forgets it at the end, and during a suspension. */
     private static final TransactionSynchronization GUARDED = new TransactionSynchronization() {
         @Override
@@ -40,6 +44,7 @@ public final class Sessions {
     }
 
     private static void refresh(Refresh refresh, boolean refusesConflicts) {
+        if (Libraries.HAS_HIBERNATE && !Libraries.HAS_RECENT_HIBERNATE) requireKnown();
         refresh.classes().forEach(Sessions::requireEntity);
         clearQueryCaches();
         if (!Libraries.HAS_RECENT_HIBERNATE) return;
@@ -163,7 +168,7 @@ public final class Sessions {
         return all > known;
     }
 
-    /** Refuses a provider of JPA whose caches {@link #refresh} cannot reach, or whose commit Holdfast cannot check. */
+    /** Refuses a provider of JPA whose caches {@link #refresh} cannot reach, and a Spring that is too old. */
     public static void requireKnown() {
         if (hasUnknown()) {
             throw HoldfastException.of(
@@ -171,8 +176,8 @@ public final class Sessions {
                     "this provider of JPA could answer with values from before "
                             + "the lock; use Hibernate 6.6 or later");
         }
-        if (!Libraries.HAS_HIBERNATE_OBSERVERS && committing() != null) {
-            String text = "this Hibernate is too old for a guarded transaction; use Hibernate 6.6 or later";
+        if (!REPORTS_SAVEPOINTS) {
+            String text = "this Spring is too old to report its savepoints; use Spring 6.2.5 or later";
             throw HoldfastException.of("HF_ETRANSACTION", text);
         }
     }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: MIT
 package holdfast.internal.spring.thread;
 
-import holdfast.internal.base.Libraries;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
@@ -24,11 +23,9 @@ public final class SpringHooks {
     /** Tells whether the manager is known to run nothing between the last beforeCompletion() and its commit. */
     public static boolean commitsPlainly(PlatformTransactionManager manager) {
         if (!MANAGERS.contains(manager.getClass().getName())) return false;
-        return !Libraries.HAS_SPRING_LISTENERS
-                || ((ConfigurableTransactionManager) manager)
-                        .getTransactionExecutionListeners().stream()
-                                .allMatch(listener ->
-                                        listener.getClass().getName().startsWith("holdfast.spring."));
+        return ((ConfigurableTransactionManager) manager)
+                .getTransactionExecutionListeners().stream()
+                        .allMatch(listener -> listener.getClass().getName().startsWith("holdfast.spring."));
     }
 
     /** Tells whether the application has registered a beforeCompletion() of its own. */

@@ -3,7 +3,6 @@ package holdfast.internal.spring.transactions;
 
 import static org.springframework.transaction.support.TransactionSynchronizationManager.registerSynchronization;
 
-import holdfast.internal.base.Libraries;
 import holdfast.internal.guards.LockedRows;
 import holdfast.internal.spring.hibernate.HibernateSession;
 import holdfast.internal.spring.sessions.Sessions;
@@ -34,7 +33,7 @@ final class SpringProof implements TransactionSynchronization {
         HibernateSession session = Sessions.committing(rows.database.connection);
         SpringProof proof = new SpringProof(rows, losesConnection, session != null && !losesConnection);
         registerSynchronization(proof);
-        if (session != null && Libraries.HAS_HIBERNATE_OBSERVERS) session.afterCallbacks(isLast -> proof.require());
+        if (session != null) session.afterCallbacks(isLast -> proof.require());
     }
 
     /** A copy follows all callbacks that the application has registered since the lock. */

@@ -4,17 +4,17 @@ package holdfast.internal.spring.transactions;
 import holdfast.internal.guards.LockedRows;
 import holdfast.internal.spring.thread.SpringConnections;
 import holdfast.internal.spring.thread.SpringHooks;
-import holdfast.internal.spring.thread.SpringSavepoints;
 import holdfast.internal.spring.thread.SpringThread;
 import java.sql.Connection;
 import java.util.IdentityHashMap;
 import java.util.Map;
 import javax.sql.DataSource;
 import org.springframework.core.PriorityOrdered;
+import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /** Tells {@link LockedRows} of the savepoints and the end of Spring's transaction. This class needs spring-jdbc. */
-final class SpringRows implements SpringSavepoints, PriorityOrdered {
+final class SpringRows implements TransactionSynchronization, PriorityOrdered {
     private final LockedRows rows;
     private final Map<Object, Integer> savepoints = new IdentityHashMap<>();
 

@@ -239,7 +239,7 @@ final class CallReader extends MethodVisitor {
     }
 
     private String pop(int size) {
-        String top = stack.isEmpty() ? UNKNOWN : stack.get(stack.size() - 1);
+        String top = stack.isEmpty() ? UNKNOWN : stack.getLast();
         stack.subList(Math.max(stack.size() - size, 0), stack.size()).clear();
         return top;
     }
