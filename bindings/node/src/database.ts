@@ -187,7 +187,7 @@ async function runOnce(
 async function workAndClose(session: Session, scope: Scope, work: () => unknown, options: Options): Promise<unknown> {
   options.signal?.throwIfAborted();
   const endPermissions = watchPermissions(session);
-  const undoChanges = session.checkpoint?.() ?? session.clear;
+  const undoChanges = session.checkpoint?.('savepoint') ?? session.clear;
   try {
     const value = await work();
     await session.flush?.();

@@ -54,7 +54,7 @@ export interface Session extends Hooks {
   /** In place of `clear`: gives the ORM's objects the values of their rows, and sends its pending writes. */
   renew?(refresh: readonly object[]): Promise<void>;
   /** Returns a function that gives the ORM's objects their present state back, after a rollback. */
-  checkpoint?(): () => void;
+  checkpoint?(of: 'transaction' | 'savepoint'): () => void;
   /** Sends SQL without parameters, and returns a promise of the library's own form of the response. */
   send(sql: string): unknown;
   /** Whether no transaction is open, as far as the client knows. It is missing or undefined if the client does not. */

@@ -241,7 +241,7 @@ export class Attempt {
       afterEnd: this.#afterEnd,
       overlap: this.#overlap,
     };
-    this.#undoChanges = session.checkpoint?.();
+    this.#undoChanges = session.checkpoint?.('transaction');
     return enclose(session, outer, () => this.#work(transaction, session));
   }
 

@@ -22,6 +22,21 @@ export function checkpoint(em: EntityManager): Undo {
   };
 }
 
+/**
+ * A collection reports a new element or an orphan to the entity manager that has loaded its owner, and that one would
+ * write them after a rollback. So the transaction's own takes the entities over. A commit gives them back.
+ */
+export function checkpointTransaction(em: EntityManager): Undo {
+  const [unit, transaction] = [em.getUnitOfWork(), em.getTransactionContext()];
+  const stored = [...unit.getIdentityMap()].filter((entity) => entities.isStored(em, entity));
+  for (const entity of stored) unit.merge(entity, new Set([entity]));
+  const undo = checkpoint(em);
+  return () => {
+    undo();
+    if (em.getTransactionContext() === transaction) em.resetTransactionContext(); // so that it can still load
+  };
+}
+
 export function refuseLostChanges(earlier: Data[]): void {
   const [entity] = earlier.filter((each) => lacking.delete(each));
   if (!entity) return;
@@ -46,7 +61,7 @@ function undosOf(em: EntityManager, entity: Data, seen: Set<unknown>): Undo[] {
 function ofValue(em: EntityManager, entity: Data, property: Property, seen: Set<unknown>): Undo {
   const value = entity[property.name];
   const target = entities.isToOne(property) ? entities.targetOf(value) : undefined;
-  const isUnsaved = target && !entities.hasRow(em, target) && entities.isInitialized(target);
+  const isUnsaved = target && !entities.isStored(em, target);
   const undos = target ? [] : ofContent(value, seen);
   return () => {
     if (isUnsaved) lacking.add(entity);
@@ -71,7 +86,7 @@ function ofCollection(em: EntityManager, entity: Data, { name }: Property): Undo
   return () => {
     const present = entities.loadedCollection(entity, name)?.getItems();
     const isSame = present?.length === items?.length && (items ?? []).every((item, i) => item === present?.[i]);
-    const stored = items?.filter((item) => entities.hasRow(em, item) || !entities.isInitialized(item));
+    const stored = items?.filter((item) => entities.isStored(em, item));
     if (isUnsaved || stored?.length !== items?.length) lacking.add(entity);
     if (isSame && !isDirty()) return;
     entity[name] = undefined;

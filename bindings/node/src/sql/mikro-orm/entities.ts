@@ -26,6 +26,11 @@ export function hasRow(em: EntityManager, entity: Data): boolean {
   return em.getUnitOfWork().getOriginalEntityData(entity) !== undefined;
 }
 
+/** It is loaded, or is a reference. */
+export function isStored(em: EntityManager, entity: Data): boolean {
+  return hasRow(em, entity) || !isInitialized(entity);
+}
+
 export function isLoaded(em: EntityManager, entity: Data): boolean {
   return isInitialized(entity) && hasRow(em, entity);
 }

@@ -127,7 +127,7 @@ function hasNewPartner(em: EntityManager, fork: EntityManager, renewal: Renewal,
   const isUnsaved = (partner?: Data) => partner && mappedBy && unsavedOf(em, partner).includes(mappedBy);
   const isRivals = inRow !== undefined && !isUnsaved(entities.twinIn(em, inRow));
   if (!known) return isRivals;
-  const isNew = !entities.hasRow(em, known) && entities.isInitialized(known);
+  const isNew = !entities.isStored(em, known);
   if (isNew || (isUnsaved(known) && !isRivals)) return false;
   throw conflict(entities.metaOf(em, entity), `its row has another ${name}; load it under the lock`);
 }

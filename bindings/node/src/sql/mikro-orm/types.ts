@@ -11,6 +11,7 @@ export interface EntityManager {
     getHydrator(metadata: unknown): { hydrate(entity: Data, meta: Meta, data: Data, ...more: unknown[]): void };
   };
   getTransactionContext(): object | undefined;
+  resetTransactionContext(): void;
   getConnection(type: 'write'): { transactional: Transact; getKnex?(): object; getClient?(): object };
   getComparator(): { prepareEntity(entity: Data): Data; diffEntities(name: string, from: Data, to: Data): Data };
   getDriver(): { find(name: string, where: object, options: object): Promise<Data[]> };
