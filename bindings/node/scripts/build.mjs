@@ -11,12 +11,11 @@ import { copyFileSync, existsSync, mkdtempSync, readdirSync, readFileSync } from
 import { rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 
-const COMPILER = ['typescript', '@types/node'];
+const COMPILER = ['@typescript/native', '@types/node'];
 const INSTALL_TIMEOUT = 15 * 60_000;
 
-const folder = fileURLToPath(new URL('..', import.meta.url));
+const folder = join(import.meta.dirname, '..');
 const [part, repository = join(folder, '../..')] = process.argv.slice(2);
 const guards = join(repository, 'src/guards');
 
@@ -71,7 +70,7 @@ function installCompiler(prefix) {
 }
 
 function compile(modules) {
-  const tsc = [join(modules, 'typescript/bin/tsc'), '--typeRoots', join(modules, '@types')];
+  const tsc = [join(modules, '@typescript/native/bin/tsc'), '--typeRoots', join(modules, '@types')];
   for (const project of ['tsconfig.json', 'tsconfig.bundlers.json']) {
     run(process.execPath, [...tsc, '--noEmitOnError', '--project', join(folder, project)]);
   }

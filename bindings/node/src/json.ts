@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: MIT
 /** JSON that comes back as it went in. Typed JSON also has dates, and integers that a number cannot hold. */
-import { randomUUID } from 'node:crypto';
 import { types } from 'node:util';
 
 const DATETIME = 'holdfast:datetime';
 const DATE_TEXT = /^(?!0000)\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}\+00:00$/;
-const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
 /** Its message names the member that JSON would change. */
 export class Unfaithful extends Error {}
@@ -104,30 +102,28 @@ function isUnsafeInteger(token: string): boolean {
   return /^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token));
 }
 
-/** `JSON.parse()` rounds an unsafe integer, and does not show a reviver its digits before Node 21. */
-function replaceUnsafeIntegers(text: string, replace: (digits: string) => string): string {
-  if (!/\d{16}/.test(text)) return text;
-  return text.replace(STRING_OR_NUMBER, (token) => (isUnsafeInteger(token) ? replace(token) : token));
+/** `JSON.parse()` rounds an unsafe integer, but shows a reviver its digits. */
+function parse(text: string, revive: (value: unknown, unsafeDigits?: string) => unknown): unknown {
+  return JSON.parse(text, (_name, value, { source = '' }: { source?: string } = {}) =>
+    revive(value, isUnsafeInteger(source) ? source : undefined),
+  );
 }
 
 /** An unsafe integer stays a number only if that prints as the same digits, as those do that Node has written. */
 export function readJson(text: string): unknown {
-  return JSON.parse(
-    replaceUnsafeIntegers(text, (digits) => {
-      if (String(Number(digits)) !== digits) throw new RangeError(`a number cannot hold the integer ${digits}`);
-      return digits;
-    }),
-  );
+  if (!/\d{16}/.test(text)) return JSON.parse(text); // a reviver is slow
+  return parse(text, (value, digits) => {
+    if (digits && String(value) !== digits) throw new RangeError(`a number cannot hold the integer ${digits}`);
+    return value;
+  });
 }
 
 /** A value of a type that JavaScript lacks, such as a decimal, stays the object that stands for it. */
 export function readTypedJson(text: string): unknown {
-  const bigint = randomUUID();
-  const marked = replaceUnsafeIntegers(text, (digits) => JSON.stringify({ [bigint]: digits }));
-  return JSON.parse(marked, (_, value) => {
+  return parse(text, (value, digits) => {
+    if (digits) return BigInt(digits);
     if (typeof value !== 'object' || value === null || Object.keys(value).length !== 1) return value;
-    if (bigint in value) return BigInt(value[bigint]);
-    return dateIn(value[DATETIME]) ?? value;
+    return dateIn((value as Record<string, unknown>)[DATETIME]) ?? value;
   });
 }
 

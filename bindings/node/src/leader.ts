@@ -8,7 +8,7 @@ import { listNames } from './names';
 import type { LeadOptions, LockOptions } from './options';
 import { checkSignal, onAbort } from './signals';
 import { findServerError } from './sql/refusals';
-import { startTimer, stopTimer, TIMER_MAX } from './timers';
+import { startTimer, stopTimer, within, TIMER_MAX } from './timers';
 import { warnSparingly } from './warning';
 
 const FIRST_PAUSE = 100;
@@ -103,13 +103,9 @@ export class Leader {
   }
 
   async #backOff(): Promise<void> {
-    let timer: NodeJS.Timeout | undefined;
-    let unsubscribe = () => {};
-    await new Promise((resolve) => {
-      timer = startTimer(this.#pause, () => resolve(undefined));
-      unsubscribe = onAbort(this.#stop.signal, resolve);
-    });
-    stopTimer(timer);
+    const stopped = Promise.withResolvers();
+    const unsubscribe = onAbort(this.#stop.signal, stopped.resolve);
+    await within(this.#pause, stopped.promise);
     unsubscribe();
     this.#pause = Math.min(2 * this.#pause, PAUSE_MAX);
   }

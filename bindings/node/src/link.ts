@@ -119,12 +119,11 @@ async function unlessAborted<T>(
   failure: Reply | undefined,
   step: () => Promise<T>,
 ): Promise<T> {
-  let subscriptions: (() => void)[] = [];
+  const { promise, resolve, reject } = Promise.withResolvers<T>();
+  const subscriptions = signals.map((signal) => onAbort(signal, (reason) => reject(withCause(reason, failure))));
   try {
-    return await new Promise<T>((resolve, reject) => {
-      subscriptions = signals.map((signal) => onAbort(signal, (reason) => reject(withCause(reason, failure))));
-      if (!signals.some((signal) => signal?.aborted)) step().then(resolve, reject);
-    });
+    if (!signals.some((signal) => signal?.aborted)) step().then(resolve, reject);
+    return await promise;
   } finally {
     for (const unsubscribe of subscriptions) unsubscribe();
   }

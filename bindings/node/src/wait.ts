@@ -32,10 +32,8 @@ async function waitAndWatch(
   { signal }: LockOptions,
   holdings: Holding[],
 ): Promise<Answer> {
-  let id = 0;
-  const answer = new Promise<Answer>((resolve) => {
-    id = agent.acquire(request, resolve);
-  });
+  const { promise: answer, resolve } = Promise.withResolvers<Answer>();
+  const id = agent.acquire(request, resolve);
 
   let abortion: Promise<unknown> | undefined;
   const abort = (reason: unknown) => {

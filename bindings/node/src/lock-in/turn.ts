@@ -24,8 +24,7 @@ export class Turn {
   readonly #earlierConflict: unknown;
   /** The calls whose work had begun before this call, and so may have made it. */
   readonly #elders: Turn[];
-  readonly #ending: Promise<void>;
-  #end = (): void => {};
+  readonly #ending = Promise.withResolvers<void>();
   #isWorking = false;
 
   constructor(private readonly session: Session) {
@@ -33,7 +32,6 @@ export class Turn {
     queues.set(session.identity, this.#queue);
     this.#earlierConflict = this.#queue.conflict;
     this.#elders = [...this.#queue.running].filter((turn) => turn.#isWorking);
-    this.#ending = new Promise((resolve) => (this.#end = resolve));
     this.#queue.running.add(this);
   }
 
@@ -52,7 +50,7 @@ export class Turn {
 
   leave(): void {
     this.#queue.running.delete(this);
-    this.#end();
+    this.#ending.resolve();
   }
 
   /**
@@ -65,7 +63,7 @@ export class Turn {
     const awaitsSiblings = this.#siblings().length > 0 && !enclosingOf(this.session);
     const [isRefusedWrite, isLoss] = [codeOf(error) === READ_ONLY, hasCode(error, 'HF_ETRANSACTION')];
     if (awaitsSiblings || isRefusedWrite || isLoss) await this.#queue.last;
-    if (awaitsSiblings) await within(SIBLING_PATIENCE, Promise.all(this.#siblings().map((turn) => turn.#ending)));
+    if (awaitsSiblings) await within(SIBLING_PATIENCE, Promise.all(this.#siblings().map((it) => it.#ending.promise)));
     // A read-only transaction follows a lock's deadlock, so no write of this call has committed.
     const { conflict } = this.#queue;
     const isShared = isRefusedWrite || (isLoss && codeOf(conflict) === DEADLOCK);

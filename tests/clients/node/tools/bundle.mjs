@@ -28,6 +28,6 @@ for (const [format, extension] of Object.entries({ cjs: 'cjs', esm: 'mjs' })) {
   const isModule = format === 'esm';
   const output = { path: resolve('bundles'), filename: `webpack.${extension}`, module: isModule };
   const experiments = { outputModule: isModule };
-  const stats = await promisify(webpack)({ entry, output, experiments, mode: 'production', target: 'node20' });
+  const stats = await promisify(webpack)({ entry, output, experiments, mode: 'production', target: 'node26' });
   assert.ok(!stats.hasErrors() && !stats.hasWarnings(), stats.toString());
 }

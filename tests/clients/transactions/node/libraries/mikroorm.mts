@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MIT
 import { EntitySchema, MikroORM, RequestContext } from '@mikro-orm/core';
 import type { SqlEntityManager } from '@mikro-orm/postgresql';
-import type { Library, Target } from '../library.mjs';
-import { configOf } from './knex.mjs';
+import type { ClientBase } from 'pg';
+import { POOL_SIZE, type Library, type Target } from '../library.mjs';
+import { setEncoding } from '../settings.mjs';
 
 export const Account = new EntitySchema<{ id: string; balance: number }>({
   name: 'Account',
@@ -15,8 +16,9 @@ async function read(em: SqlEntityManager, id: string): Promise<number> {
 
 async function ormOf(target: Target): Promise<MikroORM> {
   const { defineConfig } = await import(target.isMysql ? '@mikro-orm/mysql' : '@mikro-orm/postgresql');
-  const settings = { clientUrl: target.url, pool: configOf(target).pool, ensureDatabase: false };
-  const driverOptions = { connection: { charset: target.charset }, log: { warn: console.error, error: console.error } };
+  const settings = { clientUrl: target.url, pool: { max: POOL_SIZE }, ensureDatabase: false };
+  const onConnect = (client: ClientBase) => setEncoding(client, target.charset);
+  const driverOptions = target.isMysql ? { charset: target.charset } : { onConnect };
   return MikroORM.init(defineConfig({ ...settings, driverOptions, entities: [Account] }));
 }
 

@@ -43,50 +43,50 @@ interface Bill {
   version?: number;
 }
 
-const Address = new EntitySchema({
+const Address = new EntitySchema<Wallet['address']>({
   name: 'Address',
   embeddable: true,
   properties: { city: { type: 'string' }, zip: { type: 'string' } },
 });
-const Wallet = new EntitySchema<Wallet>({
+const Wallet: EntitySchema<Wallet> = new EntitySchema<Wallet>({
   name: 'Wallet',
   properties: {
     id: { type: 'string', primary: true },
     balance: { type: 'number' },
-    untracked: { type: 'number', trackChanges: false },
+    untracked: { type: 'number', ...{ trackChanges: false } }, // only version 6 has that option
     note: { type: 'string', nullable: true },
     settings: { type: 'json' },
-    address: { kind: 'embedded', entity: 'Address' },
-    entries: { kind: '1:m', entity: 'Entry', mappedBy: 'wallet', orphanRemoval: true },
+    address: { kind: 'embedded', entity: () => Address },
+    entries: { kind: '1:m', entity: () => Entry, mappedBy: 'wallet', orphanRemoval: true },
   },
 });
-const Entry = new EntitySchema<Entry>({
+const Entry: EntitySchema<Entry> = new EntitySchema<Entry>({
   name: 'Entry',
   properties: {
     id: { type: 'string', primary: true },
-    wallet: { kind: 'm:1', entity: 'Wallet' },
+    wallet: { kind: 'm:1', entity: () => Wallet },
     paid: { type: 'boolean', default: false },
   },
 });
-const Card = new EntitySchema<Card>({
+const Card: EntitySchema<Card> = new EntitySchema<Card>({
   name: 'Card',
   properties: {
     id: { type: 'string', primary: true },
-    user: { kind: '1:1', entity: 'User', inversedBy: 'card', nullable: true },
+    user: { kind: '1:1', entity: () => User, inversedBy: 'card', nullable: true },
   },
 });
-const User = new EntitySchema<User>({
+const User: EntitySchema<User> = new EntitySchema<User>({
   name: 'User',
   tableName: 'card_user',
   properties: {
     id: { type: 'string', primary: true },
-    card: { kind: '1:1', entity: 'Card', mappedBy: 'user', nullable: true },
-    profile: { kind: '1:1', entity: 'Profile', mappedBy: 'user', nullable: true, orphanRemoval: true },
+    card: { kind: '1:1', entity: () => Card, mappedBy: 'user', nullable: true },
+    profile: { kind: '1:1', entity: () => Profile, mappedBy: 'user', nullable: true, orphanRemoval: true },
   },
 });
 const Profile = new EntitySchema<{ user: User }>({
   name: 'Profile',
-  properties: { user: { kind: '1:1', entity: 'User', inversedBy: 'profile', primary: true } },
+  properties: { user: { kind: '1:1', entity: () => User, inversedBy: 'profile', primary: true } },
 });
 const Bill = new EntitySchema<Bill>({
   name: 'Bill',
@@ -136,10 +136,16 @@ const LOCKS = {
   'guard': (em: Em, id: string) => store.withLock(id, (grant) => grant.guard(em)).then(() => find(em, id)),
 };
 
-async function ormOf({ url, isMysql }: Target, options: Options = {}): Promise<MikroORM> {
+async function ormOf({ url, isMysql }: Target, options: Partial<Options> = {}): Promise<MikroORM> {
   const { defineConfig } = await import(isMysql ? '@mikro-orm/mysql' : '@mikro-orm/postgresql');
   const entities = [Wallet, Address, Entry, Card, User, Profile, Bill];
   return MikroORM.init(defineConfig({ clientUrl: url, ensureDatabase: false, entities, ...options }));
+}
+
+/** MikroORM 6 takes the parts of a filter as separate arguments. */
+function hideEmptyWallets(em: Em): void {
+  const filter = { name: 'open', cond: { balance: { $gt: 0 } }, entity: [Wallet] };
+  Reflect.apply(em.addFilter, em, em.addFilter.length > 1 ? Object.values(filter) : [filter]);
 }
 
 type Call = <T>(em: Em, work: (em: Em) => T | PromiseLike<T>, refresh?: object[]) => Promise<T>;
@@ -321,7 +327,7 @@ for (const target of process.env.HF_QUICK ? targets.slice(0, 1) : targets) {
 
       test("a rival's soft delete is a conflict, and the program's own is none", async () => {
         const [own, other] = [await earlierWallet(), await earlierWallet()];
-        for (const { em } of [own, other]) em.addFilter('open', { balance: { $gt: 0 } }, [Wallet]);
+        for (const { em } of [own, other]) hideEmptyWallets(em);
         await call(own.em, () => (own.wallet.balance = 0));
         await call(own.em, () => {});
         await other.set('balance = 0');
@@ -433,6 +439,42 @@ for (const target of process.env.HF_QUICK ? targets.slice(0, 1) : targets) {
       await assert.rejects(CALLS.transaction(em, () => wallet.balance-- && never()), /must not run/);
       await em.flush();
       assert.equal((await row(id)).balance, 100);
+    });
+
+    /** The work replaces the only element of an earlier collection, and then fails. */
+    async function checkFailedReplacement(em: Em, run: (work: (tx: Em) => void) => Promise<void>): Promise<void> {
+      const id = await newWallet();
+      const entry = await addEntry(id);
+      const wallet = await em.findOneOrFail(Wallet, id, { populate: ['entries'] });
+      await run((tx) => {
+        wallet.entries.removeAll();
+        wallet.entries.add(tx.create(Entry, { id: newName(), wallet }));
+        never();
+      });
+      await em.flush();
+      assert.deepEqual((await row(id)).entries.getIdentifiers(), [entry]);
+    }
+
+    test("no later flush writes a failed transaction's changes of a collection", () => {
+      const em = newRequest();
+      return checkFailedReplacement(em, (work) => assert.rejects(CALLS.transaction(em, work), /must not run/));
+    });
+
+    test("in a RequestContext, no later flush writes a failed onceIn's changes of a collection", () => {
+      const em = orm.em as Em;
+      const run = (work: (tx: Em) => void) =>
+        em.transactional((tx) => assert.rejects(onceIn(tx, newName(), () => work(tx)), /must not run/));
+      return RequestContext.create(em, () => checkFailedReplacement(em, run));
+    });
+
+    test('an earlier collection can be loaded after a transaction, whether or not that has failed', async () => {
+      const [failed, committed] = [await earlierWallet(), await earlierWallet()];
+      await assert.rejects(CALLS.transaction(failed.em, never), /must not run/);
+      await CALLS.transaction(committed.em, () => {});
+      for (const { id, wallet } of [failed, committed]) {
+        await addEntry(id);
+        assert.equal((await wallet.entries.load()).length, 1);
+      }
     });
 
     if (!isFirst) return;

@@ -14,6 +14,7 @@ import { Client } from 'pg';
 import type { PrismaClient } from 'prisma-mysql';
 import type { Sequelize } from 'sequelize';
 import type { DataSource } from 'typeorm';
+import { Account } from '../libraries/mikroorm.mjs';
 import { connect, POOL_SIZE, targetOf, type Library, type Target } from '../library.mjs';
 import { mysqlAddress } from '../settings.mjs';
 import { beginOf, never, newName, query, refused, store, targets, until, withLibrariesAt } from './bank.mjs';
@@ -339,7 +340,7 @@ withLibrariesAt(banks, (library, target) => {
       await library.peek(id);
       await rival.transact((db) => lockIn(db, id, () => rival.write(db, id, 1)));
       await library.transact((em) => lockIn(em, id, async () => {
-        const account = await (em as EntityManager).findOneOrFail<{ id: string; balance: number }>('Account', { id });
+        const account = await (em as EntityManager).findOneOrFail(Account, { id });
         await lockIn(em, id);
         account.balance++;
       }));
