@@ -138,7 +138,8 @@ export class Grant {
    * For an open transaction, which other code has begun: makes the database refuse earlier holders of this lock. Call
    * it before the transaction reads what the lock protects, and release after the commit. It waits at most 10 s for an
    * earlier holder's transaction. If that holder is silent on MySQL, take-over ends it after your rollback, so that the
-   * next try passes. That does not work with Prisma, Kysely or `adapt()`. The database needs `installGuards()`.
+   * next try passes. That does not work with Prisma, Kysely, MikroORM 7 or `adapt()`. The database needs
+   * `installGuards()`.
    *
    * The guard ends with its transaction. This call cannot notice if the work ends that transaction early, for example
    * by beginning an ORM's transaction on the same connection. `Store.transaction()` notices that mistake, so prefer it

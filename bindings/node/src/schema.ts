@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 /** Installs and prunes the guards' tables and routines. */
 import { HoldfastError } from './error';
+import { connectMikroOrm } from './sql/mikro-orm';
 import { sessionOf } from './sql/recognise';
 import { findServerError, howToInstall } from './sql/refusals';
 import { MYSQL_EXISTING, MYSQL_REPLACE, MYSQL_TOO_OLD, SCHEMA } from './sql/schema.generated';
@@ -100,7 +101,7 @@ async function askMysql(session: Session, query: string): Promise<string> {
  * transactions.
  *
  * Few programs need it. PostgreSQL prunes by itself. On MySQL, one call in 64 prunes some rows after its transaction.
- * With Prisma, Kysely or `adapt()`, only `transaction()` does that, because they hide their connection.
+ * With Prisma, Kysely, MikroORM 7 or `adapt()`, only `transaction()` does that, because they hide their connection.
  *
  * @param database as for `installGuards()`
  * @throws HoldfastError `HF_ETRANSACTION` inside a transaction, or if the routines are missing
@@ -116,6 +117,7 @@ export async function pruneGuards(database: object): Promise<void> {
 }
 
 async function outsideTransaction(call: string, database: object): Promise<Session> {
+  await connectMikroOrm(database);
   const session = sessionOf(database);
   if (await isInTransaction(session)) throw insideTransaction(call);
   return session;

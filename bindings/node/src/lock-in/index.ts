@@ -34,9 +34,10 @@ import { Turn } from './turn';
  * the others commit by themselves, except in a `transaction()` with a driver's pool or connection. Those calls then
  * fail with `HF_ETRANSACTION`, so check the data before you start over.
  *
- * If Prisma, Kysely or an adapted library ends its transaction during the work, as at a timeout, MySQL closes the
- * connection, so that no permission to write goes back to the pool. A request that gets this connection from the pool
- * at that very moment fails before it has run anything. So set Prisma's `timeout` above the wait plus the work.
+ * If Prisma, Kysely, MikroORM 7 or an adapted library ends its transaction during the work, as at a timeout, MySQL
+ * closes the connection, so that no permission to write goes back to the pool. A request that gets this connection from
+ * the pool at that very moment fails before it has run anything. So set Prisma's `timeout` above the wait plus the
+ * work.
  *
  * If MySQL has rolled the transaction back, the call begins a read-only one in its place, as `onceIn()` does.
  *

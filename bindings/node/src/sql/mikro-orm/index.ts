@@ -1,13 +1,18 @@
 // SPDX-License-Identifier: MIT
 /** MikroORM, which keeps an identity map on top of Knex, or since version 7 on top of Kysely. */
 import { librarySession } from '../libraries';
-import { hasMethod, type Session } from '../session';
+import { hasMethod, isObject, type Session } from '../session';
 import { checkpoint, checkpointTransaction } from './checkpoint';
 import { renew } from './renew';
 import type { EntityManager } from './types';
 
 export function isEntityManager(object: object): object is EntityManager {
   return hasMethod(object, 'getTransactionContext') && hasMethod(object, 'getUnitOfWork');
+}
+
+/** On MySQL, version 7 has no query builder until it has connected. */
+export async function connectMikroOrm(em: unknown): Promise<void> {
+  if (isObject(em) && isEntityManager(em)) await em.getConnection('write').ensureConnection();
 }
 
 export function mikroOrmSession(em: object): Session | undefined {

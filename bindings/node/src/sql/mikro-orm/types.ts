@@ -12,7 +12,7 @@ export interface EntityManager {
   };
   getTransactionContext(): object | undefined;
   resetTransactionContext(): void;
-  getConnection(type: 'write'): { transactional: Transact; getKnex?(): object; getClient?(): object };
+  getConnection(type: 'write'): Connection;
   getComparator(): { prepareEntity(entity: Data): Data; diffEntities(name: string, from: Data, to: Data): Data };
   getDriver(): { find(name: string, where: object, options: object): Promise<Data[]> };
   getEntityFactory(): { create(name: string, row: Data, options: object): Data };
@@ -23,6 +23,13 @@ export interface EntityManager {
   findOne(name: string, where: Data, options: object): Promise<unknown>;
   populate(entities: Data[], names: string[], options: object): Promise<unknown>;
   flush(): Promise<void>;
+}
+
+interface Connection {
+  transactional: Transact;
+  ensureConnection(): Promise<void>;
+  getKnex?(): object;
+  getClient?(): object;
 }
 
 export interface UnitOfWork {

@@ -161,8 +161,9 @@ withLibrariesAt(mysqlBanks, (library, target, name) => {
       return until(() => isWorking).then(() => Promise.reject(new RangeError()));
     }), RangeError);
     // The server closes a hidden connection, which its pool may hand out once more before it sees that.
+    const isHidden = ['kysely', 'mikroorm', 'prisma', 'send'].includes(name);
     const tryAgain = (error: unknown) => {
-      if (error instanceof assert.AssertionError || !['kysely', 'prisma', 'send'].includes(name)) throw error;
+      if (error instanceof assert.AssertionError || !isHidden) throw error;
       return false;
     };
     await until(() => expect(0).then(() => true, tryAgain)).finally(() => (isOver = true));
