@@ -12,6 +12,10 @@ import java.sql.SQLException;
  * @param initSql the first statement of each connection, or null
  */
 record Server(String jdbcUrl, String driver, String initSql) {
+    /** MariaDB's driver closes the connection if the server reports another charset than UTF-8. */
+    private static final String SET_NAMES = "SET session_track_system_variables = "
+            + "REGEXP_REPLACE(@@session_track_system_variables, 'character_set_[a-z]+,', ''), NAMES ";
+
     /** The charset may be null. PostgreSQL's driver refuses any other than UTF-8. */
     static Server of(String url, String charset) throws SQLException {
         URI uri = URI.create(url);
@@ -21,7 +25,7 @@ record Server(String jdbcUrl, String driver, String initSql) {
         }
         if (isMariadb(uri)) {
             String ofMariadb = "jdbc:mariadb" + place + "&sslMode=disable&allowPublicKeyRetrieval=true";
-            return new Server(ofMariadb, "org.mariadb.jdbc.Driver", charset == null ? null : "SET NAMES " + charset);
+            return new Server(ofMariadb, "org.mariadb.jdbc.Driver", charset == null ? null : SET_NAMES + charset);
         }
         String options = "&sslMode=DISABLED&allowPublicKeyRetrieval=true";
         if (charset != null) options += "&characterEncoding=" + charset;

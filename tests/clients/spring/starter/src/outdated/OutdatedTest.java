@@ -55,7 +55,7 @@ class OutdatedTest {
         new TransactionTemplate(manager).executeWithoutResult(status -> new SpringGuards(database).lockIn("account:7"));
     }
 
-    private void guard(PlatformTransactionManager manager) {
+    private void guard(PlatformTransactionManager manager) throws InterruptedException {
         new JdbcTransactions(database).installGuards();
         try (Store store = Store.open("memory:"); Grant grant = store.lock("account:7")) {
             new TransactionTemplate(manager)
