@@ -70,7 +70,8 @@ def test_node_builds_from_the_source_in_cmd(tmp_path):
         shutil.copytree(ROOT / part, source / part, ignore=shutil.ignore_patterns("dist", "node_modules"))
     shutil.copy(ROOT / "LICENSE", source)
     package = source / "bindings/node"
-    (package / "node_modules").symlink_to((built("node") / "node_modules").resolve())
+    prepare("npm", "-C", package, "ci", "--os=win32", "--cpu=x64", "--ignore-scripts", "--no-audit", "--no-fund",
+            PATH=path_with_tools())
     in_cmd(package, "npm", "run", "prepare")
     (package / "order.cjs").write_text(PROGRAM)
     output = run(windows_path(node()), "order.cjs", cwd=package, HOLDFAST_AGENT=windows_path(AGENT),

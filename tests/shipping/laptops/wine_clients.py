@@ -49,7 +49,8 @@ def relay():
 
 @functools.cache
 def node():
-    return Path(prepare("scripts/tools/conda-packages", "--platform=win-64", "nodejs=20")) / "node.exe"
+    """Node 26 cannot reserve its memory under Debian's Wine 8, so version 22 stands in for it."""
+    return Path(prepare("scripts/tools/conda-packages", "--platform=win-64", "nodejs=22")) / "node.exe"
 
 
 @functools.cache
