@@ -48,11 +48,12 @@ func (t trial) storeAsText(db *sql.DB, key string, result []byte) {
 	t.expect(errOf(db.Exec("INSERT INTO holdfast_done VALUES "+values, key, result)), nil)
 }
 
-// expectMarks checks the names of all marks that begin with the trial's name, without that beginning.
+// expectMarks checks the names of all marks that begin with the trial's name, without that beginning. It leaves out
+// those that the test has let expire, because any transaction may prune them.
 func (t trial) expectMarks(want ...string) {
 	t.Helper()
 	var got []string
-	for rows := must(t.judge.Query("SELECT name FROM holdfast_done")); rows.Next(); {
+	for rows := must(t.judge.Query("SELECT name FROM holdfast_done WHERE expires_at > '2021-01-01'")); rows.Next(); {
 		var name string
 		t.expect(rows.Scan(&name), nil)
 		if ending, ok := strings.CutPrefix(name, t.name+":"); ok {
@@ -122,7 +123,7 @@ func TestAGarbledMarkIsReadButNotWritten(t *testing.T) {
 		t.run("UPDATE holdfast_done SET expires_at = '2020-01-01' WHERE name = '%s:Ã©'", t.name)
 		t.expectText(t.onceIn(latin1, key, "anew"), "anew")
 		t.expectText(t.onceIn(latin1, t.name+":ö", "first"), "first")
-		t.expectMarks("Ã©", "é", "ö")
+		t.expectMarks("é", "ö")
 	})
 }
 
