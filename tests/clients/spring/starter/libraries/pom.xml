@@ -12,7 +12,12 @@
   <groupId>holdfast</groupId>
   <artifactId>libraries-tests</artifactId>
   <version>1</version>
-  <properties><java.version>25</java.version></properties>
+  <properties>
+    <java.version>25</java.version>
+    <shardingsphere.version>5.5.3</shardingsphere.version>
+    <!-- ShardingSphere needs a newer one than Boot's. -->
+    <commons-lang3.version>3.22.0</commons-lang3.version>
+  </properties>
   <dependencies>
     <dependency>
       <groupId>${holdfast.group}</groupId><artifactId>holdfast-spring-boot-starter</artifactId>
@@ -30,7 +35,32 @@
       <groupId>com.baomidou</groupId><artifactId>dynamic-datasource-spring</artifactId><version>4.6.0</version>
     </dependency>
     <dependency>
-      <groupId>org.apache.shardingsphere</groupId><artifactId>shardingsphere-jdbc</artifactId><version>5.5.3</version>
+      <groupId>org.apache.shardingsphere</groupId><artifactId>shardingsphere-jdbc</artifactId>
+      <version>${shardingsphere.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.shardingsphere</groupId><artifactId>shardingsphere-sharding-core</artifactId>
+      <version>${shardingsphere.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.shardingsphere</groupId><artifactId>shardingsphere-jdbc-dialect-postgresql</artifactId>
+      <version>${shardingsphere.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.shardingsphere</groupId><artifactId>shardingsphere-jdbc-dialect-mysql</artifactId>
+      <version>${shardingsphere.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.shardingsphere</groupId><artifactId>shardingsphere-infra-data-source-pool-hikari</artifactId>
+      <version>${shardingsphere.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.shardingsphere</groupId><artifactId>shardingsphere-standalone-mode-repository-memory</artifactId>
+      <version>${shardingsphere.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.shardingsphere</groupId><artifactId>shardingsphere-authority-simple</artifactId>
+      <version>${shardingsphere.version}</version>
     </dependency>
     <dependency>
       <groupId>org.apache.seata</groupId><artifactId>seata-all</artifactId><version>2.7.0</version>

@@ -12,7 +12,11 @@
   <groupId>holdfast</groupId>
   <artifactId>oldest-tests</artifactId>
   <version>1</version>
-  <properties><java.version>25</java.version></properties>
+  <properties>
+    <java.version>25</java.version>
+    <!-- With Boot's own version, Mockito cannot mock a class of Java 25. -->
+    <byte-buddy.version>1.17.5</byte-buddy.version>
+  </properties>
   <dependencies>
     <dependency>
       <groupId>${holdfast.group}</groupId><artifactId>holdfast-spring-boot-starter</artifactId>
