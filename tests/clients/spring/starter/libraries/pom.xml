@@ -63,6 +63,10 @@
       <version>${shardingsphere.version}</version>
     </dependency>
     <dependency>
+      <groupId>org.apache.shardingsphere</groupId><artifactId>shardingsphere-database-connector-mariadb</artifactId>
+      <version>${shardingsphere.version}</version>
+    </dependency>
+    <dependency>
       <groupId>org.apache.seata</groupId><artifactId>seata-all</artifactId><version>2.7.0</version>
       <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
     </dependency>
