@@ -63,10 +63,6 @@
       <version>${shardingsphere.version}</version>
     </dependency>
     <dependency>
-      <groupId>org.apache.shardingsphere</groupId><artifactId>shardingsphere-database-connector-mariadb</artifactId>
-      <version>${shardingsphere.version}</version>
-    </dependency>
-    <dependency>
       <groupId>org.apache.seata</groupId><artifactId>seata-all</artifactId><version>2.7.0</version>
       <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
     </dependency>
@@ -74,6 +70,7 @@
     <dependency><groupId>org.jetbrains.kotlin</groupId><artifactId>kotlin-reflect</artifactId></dependency>
     <dependency><groupId>org.postgresql</groupId><artifactId>postgresql</artifactId></dependency>
     <dependency><groupId>org.mariadb.jdbc</groupId><artifactId>mariadb-java-client</artifactId></dependency>
+    <dependency><groupId>com.mysql</groupId><artifactId>mysql-connector-j</artifactId></dependency>
     <dependency><groupId>org.junit.platform</groupId><artifactId>junit-platform-console</artifactId></dependency>
   </dependencies>
 </project>

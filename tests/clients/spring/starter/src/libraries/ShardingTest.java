@@ -33,7 +33,8 @@ class ShardingTest {
         StringBuilder yaml = new StringBuilder("dataSources:\n");
         for (int i = 0; i < databases.length; i++) {
             new JdbcTransactions(databases[i]).installGuards();
-            yaml.append(pool.formatted(i, databases[i].getUrl()));
+            // ShardingSphere 5.5.3 fails to start with MariaDB's driver.
+            yaml.append(pool.formatted(i, databases[i].getUrl().replace("jdbc:mariadb:", "jdbc:mysql:")));
         }
         String rules = "rules: [!SHARDING {tables: {wallet: {actualDataNodes: 'ds${0..%d}.wallet'}}}]";
         yaml.append(rules.formatted(databases.length - 1));
