@@ -401,7 +401,7 @@ check_shipping() {
     HF_BUILD=$build /usr/bin/python3 -B tests/shipping/measure.py
 }
 
-# After dist: the portable wheels with Python 3.9, 3.14, and one on musl.
+# After dist: the portable wheels with a Python on glibc, and one on musl.
 check_pythons() {
     need tests
     tests/shipping/check-portable-wheels "$build" "$@"
