@@ -10,31 +10,38 @@ type Undo = () => void;
 /** The entities whose relations a rollback could not restore. */
 const lacking = new WeakSet<Data>();
 
-export function checkpoint(em: EntityManager): Undo {
-  const unit = em.getUnitOfWork();
-  const managed = [...unit.getIdentityMap()];
-  const seen = new Set<unknown>(managed);
-  const undos = managed.flatMap((entity) => (entities.isLoaded(em, entity) ? undosOf(em, entity, seen) : []));
-  return () => {
-    unit.clear(); // of the work's new entities and pending deletions
-    for (const entity of managed) unit.merge(entity, new Set([entity]));
-    for (const undo of undos) undo();
-  };
-}
-
 /**
  * A collection reports a new element or an orphan to the entity manager that has loaded its owner, and that one would
  * write them after a rollback. So the transaction's own takes the entities over. A commit gives them back.
  */
+export function checkpoint(em: EntityManager): Undo {
+  const unit = em.getUnitOfWork();
+  const managed = [...unit.getIdentityMap()];
+  handOver(storedIn(em), em);
+  const seen = new Set<unknown>(managed);
+  const undos = managed.flatMap((entity) => (entities.isLoaded(em, entity) ? undosOf(em, entity, seen) : []));
+  return () => {
+    unit.clear(); // of the work's new entities and pending deletions
+    handOver(managed, em);
+    for (const undo of undos) undo();
+  };
+}
+
+/** The entity manager of a failed transaction must refuse each statement, so a fork loads collections after it. */
 export function checkpointTransaction(em: EntityManager): Undo {
-  const [unit, transaction] = [em.getUnitOfWork(), em.getTransactionContext()];
-  const stored = [...unit.getIdentityMap()].filter((entity) => entities.isStored(em, entity));
-  for (const entity of stored) unit.merge(entity, new Set([entity]));
   const undo = checkpoint(em);
   return () => {
     undo();
-    if (em.getTransactionContext() === transaction) em.resetTransactionContext(); // so that it can still load
+    handOver(storedIn(em), em.fork({ keepTransactionContext: false }));
   };
+}
+
+function storedIn(em: EntityManager): Data[] {
+  return [...em.getUnitOfWork().getIdentityMap()].filter((entity) => entities.isStored(em, entity));
+}
+
+function handOver(some: Data[], to: EntityManager): void {
+  for (const entity of some) to.getUnitOfWork().merge(entity, new Set([entity]));
 }
 
 export function refuseLostChanges(earlier: Data[]): void {

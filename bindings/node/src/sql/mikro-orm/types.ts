@@ -11,14 +11,13 @@ export interface EntityManager {
     getHydrator(metadata: unknown): { hydrate(entity: Data, meta: Meta, data: Data, ...more: unknown[]): void };
   };
   getTransactionContext(): object | undefined;
-  resetTransactionContext(): void;
   getConnection(type: 'write'): Connection;
   getComparator(): { prepareEntity(entity: Data): Data; diffEntities(name: string, from: Data, to: Data): Data };
   getDriver(): { find(name: string, where: object, options: object): Promise<Data[]> };
   getEntityFactory(): { create(name: string, row: Data, options: object): Data };
   getMetadata(): { get(name: string): Meta };
   getUnitOfWork(): UnitOfWork;
-  fork(options: { keepTransactionContext: true }): EntityManager;
+  fork(options: { keepTransactionContext: boolean }): EntityManager;
   count(name: string, where: Data[], options: object): Promise<number>;
   findOne(name: string, where: Data, options: object): Promise<unknown>;
   populate(entities: Data[], names: string[], options: object): Promise<unknown>;

@@ -460,11 +460,37 @@ for (const target of process.env.HF_QUICK ? targets.slice(0, 1) : targets) {
       return checkFailedReplacement(em, (work) => assert.rejects(CALLS.transaction(em, work), /must not run/));
     });
 
-    test("in a RequestContext, no later flush writes a failed onceIn's changes of a collection", () => {
-      const em = orm.em as Em;
-      const run = (work: (tx: Em) => void) =>
-        em.transactional((tx) => assert.rejects(onceIn(tx, newName(), () => work(tx)), /must not run/));
-      return RequestContext.create(em, () => checkFailedReplacement(em, run));
+    function checkFailedOnce(em: Em): Promise<void> {
+      return checkFailedReplacement(em, (work) =>
+        em.transactional((tx) => assert.rejects(onceIn(tx, newName(), () => work(tx)), /must not run/)),
+      );
+    }
+
+    test("no later flush writes a failed onceIn's changes of a collection", () => checkFailedOnce(newRequest()));
+
+    test("in a RequestContext, no later flush writes a failed onceIn's changes of a collection", () =>
+      RequestContext.create(orm.em, () => checkFailedOnce(orm.em as Em)));
+
+    test('after a transaction with onceIn, an earlier collection loads, and its orphans are deleted', async () => {
+      const { em, id, wallet } = await earlierWallet();
+      await addEntry(id);
+      await em.transactional((tx) => onceIn(tx, newName(), () => {}));
+      assert.equal((await wallet.entries.load()).length, 1);
+      wallet.entries.removeAll();
+      await em.flush();
+      assert.equal((await row(id)).entries.length, 0);
+    });
+
+    test('what is left running of failed work cannot write outside the transaction', async () => {
+      const { em, id } = await earlierWallet();
+      const kept = Promise.withResolvers<Em>();
+      const work = (tx: Em) => {
+        kept.resolve(tx);
+        never();
+      };
+      await assert.rejects(CALLS.transaction(em, work), /must not run/);
+      await assert.rejects((await kept.promise).nativeUpdate(Wallet, id, { balance: 1 }));
+      assert.equal((await row(id)).balance, 100);
     });
 
     test('an earlier collection can be loaded after a transaction, whether or not that has failed', async () => {
