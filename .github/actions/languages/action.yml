@@ -8,6 +8,8 @@ runs:
     - uses: actions/setup-python@v6
       with:
         python-version: "3.15"
+    - run: python3 -m pip install pytest
+      shell: bash
     - uses: actions/setup-go@v6
       with:
         go-version-file: bindings/go/go.mod
