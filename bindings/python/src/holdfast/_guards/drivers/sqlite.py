@@ -19,9 +19,8 @@ class SQLiteState(DriverState):
     placeholder: str | None = "?"
 
     def _mode(self) -> object:
-        return getattr(
-            self.connection, "autocommit", None
-        )  # aiosqlite has none; with False, a transaction is always open
+        """aiosqlite has no such option. With False, a transaction is always open."""
+        return getattr(self.connection, "autocommit", None)
 
     def autocommits(self) -> bool:
         return not self.connection.in_transaction and (self.connection.isolation_level is None or self._mode() is True)
