@@ -177,9 +177,9 @@ def test_redisson_skips_a_dead_holdfast_head(case, holder):
 @pairs
 def test_dead_redisson_head_expires(case, first, second):
     """A Redisson client that shuts down leaves its entry behind. The entry blocks the queue until it expires, here 2 s
-    after the lease that the client saw."""
+    after the lease that the client saw. Redisson's own waiters go by that client's watchdog time, here 5 s."""
     a, b = case.actor(first), case.actor(second)
-    dead = case.client("redisson", options=(30000, 2000))
+    dead = case.client("redisson", options=(5000, 2000))
     a.lock(case.name, "fair", 0, 3000)
     taken = time.monotonic()
     dead.actor().start(case.name, "fair", -1, LEASE_MS)
