@@ -24,6 +24,7 @@ import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Import;
 import org.springframework.context.annotation.Lazy;
 import org.springframework.context.annotation.Role;
+import org.springframework.core.Ordered;
 import org.springframework.core.env.Environment;
 import org.springframework.integration.support.locks.LockRegistry;
 import org.springframework.transaction.PlatformTransactionManager;
@@ -155,14 +156,22 @@ public class HoldfastAutoConfiguration {
     static class MyBatisConfiguration {
         /** A bean of the plugin would reach only the factory that Boot makes. */
         @Bean
-        static BeanPostProcessor holdfastMyBatisPostProcessor() {
-            return new BeanPostProcessor() {
-                @Override
-                public Object postProcessAfterInitialization(Object bean, String name) {
-                    if (bean instanceof SqlSessionFactory factory) MyBatisCacheBypass.install(factory);
-                    return bean;
-                }
-            };
+        static MyBatisPostProcessor holdfastMyBatisPostProcessor() {
+            return new MyBatisPostProcessor();
+        }
+    }
+
+    /** Without an order, its creation would make Spring create the application's advisors too early. */
+    static final class MyBatisPostProcessor implements BeanPostProcessor, Ordered {
+        @Override
+        public Object postProcessAfterInitialization(Object bean, String name) {
+            if (bean instanceof SqlSessionFactory factory) MyBatisCacheBypass.install(factory);
+            return bean;
+        }
+
+        @Override
+        public int getOrder() {
+            return LOWEST_PRECEDENCE;
         }
     }
 
