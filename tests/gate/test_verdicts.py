@@ -17,7 +17,7 @@ def run_plan(tmp_path):
 
     def run_plan(code, *options):
         scripts = {
-            "bin/make": f"printf ' conformance-%s Passed\\n' {STORES} >build/ctest.log",
+            "bin/make": f"printf ' conformance-%s Passed\\n python-package Passed\\n' {STORES} >build/ctest.log",
             "scripts/cache-folder": "pwd",
             "scripts/install-packages": "echo all there",
             "scripts/suites/check-skips": "true",
