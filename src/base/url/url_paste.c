@@ -186,6 +186,16 @@ static bool is_connection_string(const char *text)
     return port == NULL || text[len - 1] == ']' || port + 1 + strspn(port + 1, "0123456789") == text + len;
 }
 
+static bool has_password_option(const char *text)
+{
+    while ((text = strchr(text, ',')) != NULL) {
+        text += 1 + strspn(text + 1, BLANKS);
+        if (starts_with(text, "password=") || starts_with(text, "password "))
+            return true;
+    }
+    return false;
+}
+
 static bool has_port(const char *host)
 {
     return strrchr(host, ':') != NULL && host[strlen(host) - 1] != ']';
@@ -424,6 +434,8 @@ static bool may_be_go_dsn(char *text, bool is_ours)
     char        scheme[SCHEME_SIZE];
     const char *rest = read_scheme(text, scheme);
 
+    if (is_connection_string(text) && has_password_option(text))
+        return false;
     if (rest == NULL) /* a variable's name or a quote may stand before a URL */
         return strcspn(text, ":@(") < strcspn(text, "=\"'");
     if (starts_with(rest, "://") || unwrap(text) != text)
