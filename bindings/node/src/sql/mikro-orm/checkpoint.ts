@@ -3,7 +3,7 @@
 import { HoldfastError } from '../../error';
 import { hasMethod, isObject } from '../session';
 import * as entities from './entities';
-import type { Collection, Data, EntityManager, Property } from './types';
+import type { Collection, Data, EntityManager, Property, UnitOfWork } from './types';
 
 type Undo = () => void;
 
@@ -12,18 +12,20 @@ const lacking = new WeakSet<Data>();
 
 /**
  * A collection reports a new element or an orphan to the entity manager that has loaded its owner, and that one would
- * write them after a rollback. So the transaction's own takes the entities over. A commit gives them back.
+ * write them after a rollback. So the transaction's own takes the entities over. A commit gives them back. The entity
+ * manager of a RequestContext keeps its entities, because it passes such reports on to the transaction.
  */
 export function checkpoint(em: EntityManager): Undo {
   const unit = em.getUnitOfWork();
   const managed = [...unit.getIdentityMap()];
-  handOver(storedIn(em), em);
+  handOver(em, unit);
   const seen = new Set<unknown>(managed);
   const undos = managed.flatMap((entity) => (entities.isLoaded(em, entity) ? undosOf(em, entity, seen) : []));
   return () => {
     unit.clear(); // of the work's new entities and pending deletions
-    handOver(managed, em);
+    for (const entity of managed) unit.merge(entity, new Set([entity]));
     for (const undo of undos) undo();
+    handOver(em, unit);
   };
 }
 
@@ -32,16 +34,18 @@ export function checkpointTransaction(em: EntityManager): Undo {
   const undo = checkpoint(em);
   return () => {
     undo();
-    handOver(storedIn(em), em.fork({ keepTransactionContext: false }));
+    handOver(em, em.fork({ keepTransactionContext: false }).getUnitOfWork());
   };
 }
 
-function storedIn(em: EntityManager): Data[] {
-  return [...em.getUnitOfWork().getIdentityMap()].filter((entity) => entities.isStored(em, entity));
-}
-
-function handOver(some: Data[], to: EntityManager): void {
-  for (const entity of some) to.getUnitOfWork().merge(entity, new Set([entity]));
+/** Gives each stored entity of `em` to the RequestContext if that has it too, and otherwise to `unit`. */
+function handOver(em: EntityManager, unit: UnitOfWork): void {
+  const request = em.config.get('context')(em.name)?.getUnitOfWork(false);
+  const ofRequest = new Set(request?.getIdentityMap());
+  for (const entity of [...em.getUnitOfWork().getIdentityMap()].filter((each) => entities.isStored(em, each))) {
+    const owner = request && ofRequest.has(entity) ? request : unit;
+    owner.merge(entity, new Set([entity]));
+  }
 }
 
 export function refuseLostChanges(earlier: Data[]): void {

@@ -6,7 +6,9 @@ import type { Transact } from '../session';
 export type Data = Record<string, unknown>;
 
 export interface EntityManager {
+  name: string;
   config: {
+    get(key: 'context'): (name: string) => EntityManager | undefined;
     get(key: 'resultCache'): { global?: unknown };
     getHydrator(metadata: unknown): { hydrate(entity: Data, meta: Meta, data: Data, ...more: unknown[]): void };
   };
@@ -16,7 +18,7 @@ export interface EntityManager {
   getDriver(): { find(name: string, where: object, options: object): Promise<Data[]> };
   getEntityFactory(): { create(name: string, row: Data, options: object): Data };
   getMetadata(): { get(name: string): Meta };
-  getUnitOfWork(): UnitOfWork;
+  getUnitOfWork(useContext?: boolean): UnitOfWork;
   fork(options: { keepTransactionContext: boolean }): EntityManager;
   count(name: string, where: Data[], options: object): Promise<number>;
   findOne(name: string, where: Data, options: object): Promise<unknown>;

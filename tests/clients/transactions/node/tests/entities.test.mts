@@ -481,6 +481,25 @@ for (const target of process.env.HF_QUICK ? targets.slice(0, 1) : targets) {
       assert.equal((await row(id)).entries.length, 0);
     });
 
+    const ROLLBACKS: Record<string, (em: Em) => Promise<unknown>> = {
+      'a failed transaction': (em) => CALLS.transaction(em, never),
+      'a failed onceIn': (em) => em.transactional((tx) => onceIn(tx, newName(), never)),
+      'a rollback that follows onceIn': (em) => em.transactional((tx) => onceIn(tx, newName(), () => {}).then(never)),
+    };
+    for (const [name, rollBack] of Object.entries(ROLLBACKS)) {
+      test(`in a RequestContext, an earlier collection loads and deletes its orphans after ${name}`, () =>
+        RequestContext.create(orm.em, async () => {
+          const [em, id] = [orm.em as Em, await newWallet()];
+          await addEntry(id);
+          const wallet = await em.findOneOrFail(Wallet, id);
+          await assert.rejects(rollBack(em), /must not run/);
+          assert.equal((await wallet.entries.load()).length, 1);
+          wallet.entries.removeAll();
+          await em.flush();
+          assert.equal((await row(id)).entries.length, 0);
+        }));
+    }
+
     test('what is left running of failed work cannot write outside the transaction', async () => {
       const { em, id } = await earlierWallet();
       const kept = Promise.withResolvers<Em>();
