@@ -187,7 +187,7 @@ async function runOnce(
 async function workAndClose(session: Session, scope: Scope, work: () => unknown, options: Options): Promise<unknown> {
   options.signal?.throwIfAborted();
   const endPermissions = watchPermissions(session);
-  const undoChanges = session.checkpoint?.('savepoint') ?? session.clear;
+  const checkpoint = await session.checkpoint?.();
   try {
     const value = await work();
     await session.flush?.();
@@ -198,8 +198,10 @@ async function workAndClose(session: Session, scope: Scope, work: () => unknown,
     return result;
   } catch (error) {
     await endPermissions(); // undoing the work can free its transaction locks
-    await undoChanges?.(); // or a later flush would write the work without its mark
+    await (checkpoint?.undo ?? session.clear)?.(); // or a later flush would write the work without its mark
     throw error;
+  } finally {
+    checkpoint?.release();
   }
 }
 

@@ -31,6 +31,14 @@ export interface RefreshOption {
 /** Runs `body` in a new transaction. It rolls back if `body` rejects. */
 export type Transact = (body: (transaction: unknown) => Promise<unknown>) => unknown;
 
+/** The state of an ORM's objects before the work. */
+export interface Checkpoint {
+  /** Gives the objects that state back, after a rollback. */
+  undo: () => void;
+  /** It must be called at the end, whether or not the work has failed. */
+  release: () => void;
+}
+
 export interface Session extends Hooks {
   /** A `driver` is pg, mysql2 or mariadb. A `sender` comes from `adapt()`. Any other that we know is a `library`. */
   readonly kind: 'driver' | 'library' | 'sender';
@@ -53,8 +61,7 @@ export interface Session extends Hooks {
   readonly resultCache?: string;
   /** In place of `clear`: gives the ORM's objects the values of their rows, and sends its pending writes. */
   renew?(refresh: readonly object[]): Promise<void>;
-  /** Returns a function that gives the ORM's objects their present state back, after a rollback. */
-  checkpoint?(of: 'transaction' | 'savepoint'): () => void;
+  checkpoint?(): Promise<Checkpoint>;
   /** Sends SQL without parameters, and returns a promise of the library's own form of the response. */
   send(sql: string): unknown;
   /** Whether no transaction is open, as far as the client knows. It is missing or undefined if the client does not. */

@@ -9,7 +9,7 @@ import { surviveEnd } from '../sql/connection';
 import { transactionOf } from '../sql/recognise';
 import { codeOf, findServerError, messageOf, translateConflict, translateRefusal } from '../sql/refusals';
 import { nested, type Terms } from '../sql/scope';
-import { refuseResultCache, type Session } from '../sql/session';
+import { refuseResultCache, type Checkpoint, type Session } from '../sql/session';
 import { mayAutocommit } from '../sql/statements';
 import { within } from '../timers';
 import type { Transactor } from './begin';
@@ -69,7 +69,7 @@ export class Attempt {
   #scope?: OuterScope;
   /** By the wall clock, which also counts a suspend. */
   #openedAt = 0;
-  #undoChanges?: () => void;
+  #checkpoint?: Checkpoint;
   #isClosed = false;
   #hasLostConnection = false;
   /** An error of the body that says more than whatever `begin` has made of it. */
@@ -87,8 +87,10 @@ export class Attempt {
     try {
       return await this.#run();
     } catch (error) {
-      this.#undoChanges?.(); // or a retry would repeat them, and a later flush would write them without the lock
+      this.#checkpoint?.undo(); // or a retry would repeat the changes, and a later flush would write them unlocked
       throw error;
+    } finally {
+      this.#checkpoint?.release();
     }
   }
 
@@ -218,6 +220,7 @@ export class Attempt {
   }
 
   async #workAndClose(transaction: unknown, session: Session, scope: OuterScope): Promise<Outcome> {
+    this.#checkpoint = await session.checkpoint?.();
     this.#checkNotOver();
     this.hasWorkBegun = true;
     let outcome: Outcome;
@@ -241,7 +244,6 @@ export class Attempt {
       afterEnd: this.#afterEnd,
       overlap: this.#overlap,
     };
-    this.#undoChanges = session.checkpoint?.('transaction');
     return enclose(session, outer, () => this.#work(transaction, session));
   }
 

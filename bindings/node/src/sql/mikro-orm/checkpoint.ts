@@ -1,51 +1,28 @@
 // SPDX-License-Identifier: MIT
 /** Takes the changes of failed work out of MikroORM's earlier entities. A rollback leaves them there. */
 import { HoldfastError } from '../../error';
-import { hasMethod, isObject } from '../session';
+import { hasMethod, isObject, type Checkpoint } from '../session';
+import { borrow } from './borrow';
 import * as entities from './entities';
-import type { Collection, Data, EntityManager, Property, UnitOfWork } from './types';
+import type { Collection, Data, EntityManager, Property } from './types';
 
 type Undo = () => void;
 
 /** The entities whose relations a rollback could not restore. */
 const lacking = new WeakSet<Data>();
 
-/**
- * A collection reports a new element or an orphan to the entity manager that has loaded its owner, and that one would
- * write them after a rollback. So the transaction's own takes the entities over. A commit gives them back. The entity
- * manager of a RequestContext keeps its entities, because it passes such reports on to the transaction.
- */
-export function checkpoint(em: EntityManager): Undo {
+export async function checkpoint(em: EntityManager): Promise<Checkpoint> {
+  const release = await borrow(em);
   const unit = em.getUnitOfWork();
   const managed = [...unit.getIdentityMap()];
-  handOver(em, unit);
   const seen = new Set<unknown>(managed);
   const undos = managed.flatMap((entity) => (entities.isLoaded(em, entity) ? undosOf(em, entity, seen) : []));
-  return () => {
+  const undo = () => {
     unit.clear(); // of the work's new entities and pending deletions
     for (const entity of managed) unit.merge(entity, new Set([entity]));
-    for (const undo of undos) undo();
-    handOver(em, unit);
+    for (const each of undos) each();
   };
-}
-
-/** The entity manager of a failed transaction must refuse each statement, so a fork loads collections after it. */
-export function checkpointTransaction(em: EntityManager): Undo {
-  const undo = checkpoint(em);
-  return () => {
-    undo();
-    handOver(em, em.fork({ keepTransactionContext: false }).getUnitOfWork());
-  };
-}
-
-/** Gives each stored entity of `em` to the RequestContext if that has it too, and otherwise to `unit`. */
-function handOver(em: EntityManager, unit: UnitOfWork): void {
-  const request = em.config.get('context')(em.name)?.getUnitOfWork(false);
-  const ofRequest = new Set(request?.getIdentityMap());
-  for (const entity of [...em.getUnitOfWork().getIdentityMap()].filter((each) => entities.isStored(em, each))) {
-    const owner = request && ofRequest.has(entity) ? request : unit;
-    owner.merge(entity, new Set([entity]));
-  }
+  return { undo, release };
 }
 
 export function refuseLostChanges(earlier: Data[]): void {

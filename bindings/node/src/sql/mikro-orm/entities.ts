@@ -21,6 +21,14 @@ export function isInitialized(entity: Data): boolean {
   return wrap(entity).isInitialized();
 }
 
+export function isManaged(entity: Data): boolean {
+  return wrap(entity).isManaged();
+}
+
+export function reload(entity: Data, options: object): Promise<unknown> {
+  return wrap(entity).init(options);
+}
+
 /** A new entity has no row yet. */
 export function hasRow(em: EntityManager, entity: Data): boolean {
   return em.getUnitOfWork().getOriginalEntityData(entity) !== undefined;

@@ -2,7 +2,7 @@
 /** MikroORM, which keeps an identity map on top of Knex, or since version 7 on top of Kysely. */
 import { librarySession } from '../libraries';
 import { hasMethod, isObject, type Session } from '../session';
-import { checkpoint, checkpointTransaction } from './checkpoint';
+import { checkpoint } from './checkpoint';
 import { renew } from './renew';
 import type { EntityManager } from './types';
 
@@ -28,7 +28,7 @@ export function mikroOrmSession(em: object): Session | undefined {
     resultCache: em.config.get('resultCache').global ? "MikroORM's resultCache.global" : undefined,
     transactAnew: (body) => connection.transactional(body),
     renew: (refresh) => renew(em, refresh),
-    checkpoint: (of) => (of === 'transaction' ? checkpointTransaction(em) : checkpoint(em)),
+    checkpoint: () => checkpoint(em),
     flush: () => em.flush(),
   };
 }

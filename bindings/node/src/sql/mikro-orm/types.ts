@@ -10,6 +10,8 @@ export interface EntityManager {
   config: {
     get(key: 'context'): (name: string) => EntityManager | undefined;
     get(key: 'resultCache'): { global?: unknown };
+    get(key: 'filters'): Data;
+    set(key: 'filters', filters: Data): void;
     getHydrator(metadata: unknown): { hydrate(entity: Data, meta: Meta, data: Data, ...more: unknown[]): void };
   };
   getTransactionContext(): object | undefined;
@@ -42,7 +44,9 @@ export interface UnitOfWork {
 }
 
 export interface Wrapper {
+  init(options: object): Promise<unknown>;
   isInitialized(): boolean;
+  isManaged(): boolean;
   getSchema(): string | undefined;
 }
 

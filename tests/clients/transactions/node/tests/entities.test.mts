@@ -485,20 +485,51 @@ for (const target of process.env.HF_QUICK ? targets.slice(0, 1) : targets) {
       'a failed transaction': (em) => CALLS.transaction(em, never),
       'a failed onceIn': (em) => em.transactional((tx) => onceIn(tx, newName(), never)),
       'a rollback that follows onceIn': (em) => em.transactional((tx) => onceIn(tx, newName(), () => {}).then(never)),
+      'a failed onceIn in a savepoint': (em) =>
+        CALLS.transaction(em, (tx) => tx.transactional((inner) => onceIn(inner, newName(), never))),
     };
-    for (const [name, rollBack] of Object.entries(ROLLBACKS)) {
-      test(`in a RequestContext, an earlier collection loads and deletes its orphans after ${name}`, () =>
-        RequestContext.create(orm.em, async () => {
-          const [em, id] = [orm.em as Em, await newWallet()];
-          await addEntry(id);
-          const wallet = await em.findOneOrFail(Wallet, id);
-          await assert.rejects(rollBack(em), /must not run/);
-          assert.equal((await wallet.entries.load()).length, 1);
-          wallet.entries.removeAll();
-          await em.flush();
-          assert.equal((await row(id)).entries.length, 0);
-        }));
+
+    async function checkOrphansAfter(rollBack: (em: Em) => Promise<unknown>, em: Em): Promise<void> {
+      const id = await newWallet();
+      await addEntry(id);
+      const wallet = await find(em, id);
+      await assert.rejects(rollBack(em), /must not run/);
+      const [entry] = await wallet.entries.loadItems();
+      assert.equal(entry, await em.findOne(Entry, { wallet: id }));
+      wallet.entries.removeAll();
+      await em.flush();
+      assert.equal((await row(id)).entries.length, 0);
     }
+
+    for (const [name, rollBack] of Object.entries(ROLLBACKS)) {
+      test(`an earlier collection loads and deletes its orphans after ${name}`, () =>
+        checkOrphansAfter(rollBack, newRequest()));
+
+      test(`in a RequestContext, an earlier collection loads and deletes its orphans after ${name}`, () =>
+        RequestContext.create(orm.em, () => checkOrphansAfter(rollBack, orm.em as Em)));
+    }
+
+    test('an earlier collection deletes its orphans after two transactions that have overlapped', () =>
+      checkOrphansAfter(async (em) => {
+        const [first, second] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+        const committed = CALLS.transaction(em, () => Promise.all([first.resolve(), second.promise]));
+        await first.promise;
+        await CALLS.transaction(em, () => Promise.all([second.resolve(), committed]).then(never));
+      }, newRequest()));
+
+    test("the search for an entity's owner reads and writes nothing, whatever the program's filters", async (t) => {
+      const cond = ({ note }: { note?: string }) => ({ note });
+      const filtered = await ormOf(target, { filters: { tenant: { cond, entity: ['Wallet'] } }, flushMode: 'always' });
+      t.after(() => filtered.close());
+      const [em, id] = [filtered.em.fork() as Em, await newWallet()];
+      const wallet = await em.findOneOrFail(Wallet, id, { filters: { tenant: { note: 'new' } } });
+      wallet.balance = 1;
+      const reads = t.mock.method(em.getDriver(), 'findOne');
+      const seen: number[] = [];
+      const work = () => seen.push(wallet.balance) && never();
+      await assert.rejects(store.transaction([], (fn) => em.transactional(fn), work, { key: newName() }), /must not/);
+      assert.deepEqual([reads.mock.callCount(), seen, (await row(id)).balance], [0, [1], 100]);
+    });
 
     test('what is left running of failed work cannot write outside the transaction', async () => {
       const { em, id } = await earlierWallet();

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: MIT
+/**
+ * An entity reports the changes of its relations to its owner, which is the entity manager that has loaded it. The
+ * owner would write them outside the transaction, even after a rollback. So the transaction borrows the entities.
+ */
+import { HoldfastError } from '../../error';
+import * as entities from './entities';
+import type { Data, EntityManager, UnitOfWork } from './types';
+
+const UNFILTERED = 'MikroORM has not applied a global filter to init(); use a RequestContext, or MikroORM 6 or 7';
+
+/** The owner of each borrowed entity, followed by its borrowers. Transactions can be nested or run side by side. */
+const loans = new WeakMap<Data, UnitOfWork[]>();
+
+/** Returns the function that gives the entities back. */
+export async function borrow(em: EntityManager): Promise<() => void> {
+  const unit = em.getUnitOfWork();
+  const borrowed: Data[] = [];
+  for (const [entity, owner] of await ownersIn(em)) {
+    const holders = loans.get(entity) ?? [owner];
+    if (holders.at(-1) === unit) continue;
+    setHolders(entity, [...holders, unit]);
+    borrowed.push(entity);
+  }
+  return () => {
+    for (const entity of borrowed) setHolders(entity, loans.get(entity)?.filter((each) => each !== unit) ?? []);
+  };
+}
+
+function setHolders(entity: Data, holders: UnitOfWork[]): void {
+  if (holders.length > 1) loans.set(entity, holders);
+  else loans.delete(entity);
+  holders.at(-1)?.merge(entity, new Set([entity]));
+}
+
+/** The entity manager of a RequestContext cannot be asked, because it passes each query on to the transaction. */
+async function ownersIn(em: EntityManager): Promise<Map<Data, UnitOfWork>> {
+  const request = em.config.get('context')(em.name)?.getUnitOfWork(false);
+  const ofRequest = new Set(request?.getIdentityMap());
+  const owners = new Map<Data, UnitOfWork>();
+  for (const entity of [...em.getUnitOfWork().getIdentityMap()]) {
+    if (!entities.isManaged(entity) || !entities.isStored(em, entity)) continue;
+    const known = loans.get(entity)?.[0] ?? (ofRequest.has(entity) ? request : undefined);
+    owners.set(entity, known ?? (await askForOwner(em, entity)));
+  }
+  return owners;
+}
+
+/** It is off unless a query names it. The query never continues, so it sends nothing. */
+const OWNER_FILTER = {
+  default: false,
+  cond: (args: { tell(em: EntityManager): void }, _type: string, em: EntityManager) =>
+    new Promise<never>(() => args.tell(em)),
+};
+
+/** MikroORM tells an entity's owner only to the filters of a query that the entity starts. */
+async function askForOwner(em: EntityManager, entity: Data): Promise<UnitOfWork> {
+  const filters = em.config.get('filters');
+  // It comes first, because the program's own filters may fail for want of arguments.
+  if (!filters.holdfastOwner) em.config.set('filters', { holdfastOwner: OWNER_FILTER, ...filters });
+  const { promise, resolve: tell, reject } = Promise.withResolvers<EntityManager>();
+  const options = { filters: { holdfastOwner: { tell } }, flushMode: 'commit', disableIdentityMap: false };
+  entities.reload(entity, options).then(() => reject(new HoldfastError('HF_EUNSUPPORTED', UNFILTERED)), reject);
+  return (await promise).getUnitOfWork();
+}
