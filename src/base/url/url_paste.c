@@ -181,7 +181,7 @@ static bool is_connection_string(const char *text)
     size_t      len = strspn(text, LETTERS "-_.:[]");
     const char *port = memrchr(text, ':', len);
 
-    if (len == 0 || text[len] != ',' || strchr(text, '=') == NULL || has_comment(text))
+    if (len == 0 || text[len] != ',' || strchr(text, '=') == NULL)
         return false;
     return port == NULL || text[len - 1] == ']' || port + 1 + strspn(port + 1, "0123456789") == text + len;
 }
@@ -470,7 +470,8 @@ static int rewrite(output *out, char *text, bool (*is_store)(const char *), hf_e
         return put_go_dsn(out, &dsn, true, err);
     if (may_be_go_dsn(text, is_ours) && hf__go_dsn_split(text, &dsn))
         return put_go_dsn(out, &dsn, false, err);
-    if (is_connection_string(text) && (!is_ours || strcmp(scheme, "redis") == 0)) { /* a host may be named redis */
+    if (is_connection_string(text) && !has_comment(text) &&
+        (!is_ours || strcmp(scheme, "redis") == 0)) { /* a host may be named redis */
         put_connection_string(out, text);
         return HF_OK;
     }
