@@ -14,17 +14,23 @@ const loans = new WeakMap<Data, UnitOfWork[]>();
 
 /** Returns the function that gives the entities back. */
 export async function borrow(em: EntityManager): Promise<() => void> {
-  const unit = em.getUnitOfWork();
-  const borrowed: Data[] = [];
-  for (const [entity, owner] of await ownersIn(em)) {
-    const holders = loans.get(entity) ?? [owner];
-    if (holders.at(-1) === unit) continue;
-    setHolders(entity, [...holders, unit]);
-    borrowed.push(entity);
-  }
+  const borrowed = [...(await ownersIn(em))].filter(([, owner]) => owner !== em.getUnitOfWork());
+  if (borrowed.length === 0) return () => {};
+  const borrower = borrowerFor(em);
+  for (const [entity, owner] of borrowed) setHolders(entity, [...(loans.get(entity) ?? [owner]), borrower]);
   return () => {
-    for (const entity of borrowed) setHolders(entity, loans.get(entity)?.filter((each) => each !== unit) ?? []);
+    for (const [entity] of borrowed) setHolders(entity, loans.get(entity)?.filter((each) => each !== borrower) ?? []);
   };
+}
+
+export function lenderOf(entity: Data): UnitOfWork | undefined {
+  return loans.get(entity)?.[0];
+}
+
+/** It passes each report on to the innermost transactional(), so the rollback of a savepoint discards its own. */
+function borrowerFor(em: EntityManager): UnitOfWork {
+  const forwarder = em.fork({ useContext: true });
+  return forwarder.getUnitOfWork() === em.getUnitOfWork() ? forwarder.getUnitOfWork(false) : em.getUnitOfWork();
 }
 
 function setHolders(entity: Data, holders: UnitOfWork[]): void {
@@ -40,7 +46,7 @@ async function ownersIn(em: EntityManager): Promise<Map<Data, UnitOfWork>> {
   const owners = new Map<Data, UnitOfWork>();
   for (const entity of [...em.getUnitOfWork().getIdentityMap()]) {
     if (!entities.isManaged(entity) || !entities.isStored(em, entity)) continue;
-    const known = loans.get(entity)?.[0] ?? (ofRequest.has(entity) ? request : undefined);
+    const known = lenderOf(entity) ?? (ofRequest.has(entity) ? request : undefined);
     owners.set(entity, known ?? (await askForOwner(em, entity)));
   }
   return owners;

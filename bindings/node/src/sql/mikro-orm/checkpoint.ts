@@ -2,7 +2,7 @@
 /** Takes the changes of failed work out of MikroORM's earlier entities. A rollback leaves them there. */
 import { HoldfastError } from '../../error';
 import { hasMethod, isObject, type Checkpoint } from '../session';
-import { borrow } from './borrow';
+import { borrow, lenderOf } from './borrow';
 import * as entities from './entities';
 import type { Collection, Data, EntityManager, Property } from './types';
 
@@ -14,19 +14,27 @@ const lacking = new WeakSet<Data>();
 export async function checkpoint(em: EntityManager): Promise<Checkpoint> {
   const release = await borrow(em);
   const unit = em.getUnitOfWork();
-  const managed = [...unit.getIdentityMap()];
-  const seen = new Set<unknown>(managed);
-  const undos = managed.flatMap((entity) => (entities.isLoaded(em, entity) ? undosOf(em, entity, seen) : []));
+  const all = [...new Set([...unit.getIdentityMap(), ...unit.getPersistStack()])];
+  const stored = all.filter((entity) => entities.isStored(em, entity));
+  const unsaved = all.filter((entity) => !entities.isStored(em, entity));
+  const orphans = [...unit.getOrphanRemoveStack()];
+  const seen = new Set<unknown>(all);
+  const undos = all.flatMap((entity) => undosOf(em, entity, seen));
   const undo = () => {
-    unit.clear(); // of the work's new entities and pending deletions
-    for (const entity of managed) unit.merge(entity, new Set([entity]));
+    // An entity that the work has deleted is no longer managed, and only a merge that cascades takes it back.
+    for (const entity of stored) unit.merge(entity, entities.isManaged(entity) ? new Set([entity]) : undefined);
     for (const each of undos) each();
+    unit.clear(); // of the work's new entities and pending deletions
+    for (const entity of unsaved) unit.unsetIdentity(entity); // a flush has made it count as stored
+    for (const entity of stored) unit.merge(entity, new Set([entity]));
+    for (const entity of unsaved) unit.persist(entity);
+    for (const orphan of orphans) (lenderOf(orphan) ?? unit).scheduleOrphanRemoval(orphan);
   };
   return { undo, release };
 }
 
-export function refuseLostChanges(earlier: Data[]): void {
-  const [entity] = earlier.filter((each) => lacking.delete(each));
+export function refuseLostChanges(em: EntityManager): void {
+  const [entity] = [...em.getUnitOfWork().getIdentityMap()].filter((each) => lacking.delete(each));
   if (!entity) return;
   throw new HoldfastError(
     'HF_ETRANSACTION',
@@ -37,6 +45,7 @@ export function refuseLostChanges(earlier: Data[]): void {
 
 /** A flush replaces the snapshot, and a setter may change it, so that comes last. */
 function undosOf(em: EntityManager, entity: Data, seen: Set<unknown>): Undo[] {
+  if (!entities.isInitialized(entity)) return [ofReference(em, entity)];
   const unit = em.getUnitOfWork();
   const snapshot = { ...unit.getOriginalEntityData(entity) };
   const own = entities.metaOf(em, entity).props.filter((each) => !each.embedded && (each.setter || !each.getter));
@@ -46,13 +55,26 @@ function undosOf(em: EntityManager, entity: Data, seen: Set<unknown>): Undo[] {
   return [...undos, () => entities.replace(unit.getOriginalEntityData(entity) ?? {}, snapshot)];
 }
 
+/** A reference that the work has loaded stays loaded, so it only loses the changes that no flush has sent. */
+function ofReference(em: EntityManager, entity: Data): Undo {
+  const collections = entities.metaOf(em, entity).props.filter(entities.isToMany);
+  const undos = collections.map((property) => ofCollection(em, entity, property));
+  const snapshot = () => ({ ...em.getUnitOfWork().getOriginalEntityData(entity) });
+  const key = em.getComparator().prepareEntity(entity);
+  return () => {
+    if (entities.isInitialized(entity)) entities.hydrate(em, entity, snapshot());
+    else if (!entities.hasRow(em, entity)) entities.restoreReference(em, entity, key); // the work has deleted it
+    for (const undo of undos) undo();
+  };
+}
+
 function ofValue(em: EntityManager, entity: Data, property: Property, seen: Set<unknown>): Undo {
   const value = entity[property.name];
   const target = entities.isToOne(property) ? entities.targetOf(value) : undefined;
-  const isUnsaved = target && !entities.isStored(em, target);
+  const isLost = target && !entities.isStored(em, target) && !seen.has(target);
   const undos = target ? [] : ofContent(value, seen);
   return () => {
-    if (isUnsaved) lacking.add(entity);
+    if (isLost) lacking.add(entity);
     if (entity[property.name] !== value) entity[property.name] = value;
     for (const undo of undos) undo();
   };
@@ -67,17 +89,19 @@ function ofContent(value: unknown, seen: Set<unknown>): Undo[] {
   return [() => entities.replace(value, Array.isArray(value) ? { ...content, length } : content), ...inner];
 }
 
-/** An element that the work has deleted counts as new by now, so it cannot return. */
+/** MikroORM does not tell which elements are unsaved. Only of a new entity's collection is it known that all are. */
 function ofCollection(em: EntityManager, entity: Data, { name }: Property): Undo {
+  const isNew = !entities.isStored(em, entity);
   const isDirty = () => (entity[name] as Collection | undefined)?.isDirty();
   const [isUnsaved, items] = [isDirty(), entities.loadedCollection(entity, name)?.getItems()];
+  const stored = isNew ? [] : items?.filter((item) => entities.isStored(em, item));
   return () => {
     const present = entities.loadedCollection(entity, name)?.getItems();
     const isSame = present?.length === items?.length && (items ?? []).every((item, i) => item === present?.[i]);
-    const stored = items?.filter((item) => entities.isStored(em, item));
-    if (isUnsaved || stored?.length !== items?.length) lacking.add(entity);
-    if (isSame && !isDirty()) return;
+    if (isUnsaved && !isNew) lacking.add(entity);
+    if (isSame && !isDirty() && !isNew) return;
     entity[name] = undefined;
     entities.hydrate(em, entity, { [name]: stored });
+    if (isNew) (entity[name] as Collection).set(items ?? []);
   };
 }

@@ -79,6 +79,12 @@ export function hydrate(em: EntityManager, entity: Data, parts: Data): void {
   em.config.getHydrator(em.getMetadata()).hydrate(entity, metaOf(em, entity), parts, ...how);
 }
 
+/** Without a snapshot, a flush would insert the reference. */
+export function restoreReference(em: EntityManager, entity: Data, key: Data): void {
+  const how = { initialized: false, merge: true, convertCustomTypes: true, schema: schemaOf(entity) };
+  em.getEntityFactory().create(entity.constructor.name, key, how);
+}
+
 /** A frozen value refuses each change, and has had none. */
 export function replace(target: object, content: object): void {
   for (const key of Object.keys(target)) if (!(key in content)) Reflect.deleteProperty(target, key);

@@ -29,7 +29,7 @@ const UNCACHED = { cache: false, connectionType: 'write' };
 export async function renew(em: EntityManager, refresh: readonly object[]): Promise<void> {
   const earlier = [...em.getUnitOfWork().getIdentityMap()].filter((entity) => entities.isLoaded(em, entity));
   const isNamed = namedBy(em, refresh);
-  refuseLostChanges(earlier);
+  refuseLostChanges(em);
   const [fork, groups] = [em.fork({ keepTransactionContext: true }), groupsOf(em, earlier)];
   const renewals: Renewal[] = [];
   for (const group of groups) {
@@ -99,7 +99,8 @@ function compare(em: EntityManager, fork: EntityManager, rows: Map<Data, Data>, 
     changed.add(meta.versionProperty as string);
   }
   for (const property of meta.props.filter(({ kind, name }) => kind === '1:1' && name in row)) {
-    if (hasNewPartner(em, fork, renewal, property)) changed.add(property.name);
+    const hasTwoSides = property.mappedBy ?? property.inversedBy;
+    if (hasTwoSides && hasNewPartner(em, fork, renewal, property)) changed.add(property.name);
   }
   const unsaved = changed.size > 0 ? unsavedOf(em, entity) : [];
   const lost = unsaved.map((key) => rootOf(meta, key)).find((name) => changed.has(name));
@@ -177,7 +178,7 @@ async function apply(em: EntityManager, { entity, copy, row, present, changed }:
 
 /**
  * MikroORM forgets the filter of a collection, and often that it had one. So a row that the collection lacks may be
- * new, or may not have passed a filter.
+ * new, or may not have passed a filter. And an element that the default filters hide may have been loaded without them.
  */
 async function renewCollections(
   em: EntityManager,
@@ -187,26 +188,35 @@ async function renewCollections(
   changed: Set<Data>,
   isNamed: IsNamed,
 ): Promise<void> {
-  const owners = members.filter((entity) => entities.loadedCollection(entity, name));
-  const copies = owners.map((owner) => entities.twinIn(fork, owner) as Data);
-  if (owners.length === 0) return;
+  const itemsOf = (owner: Data) => (owner[name] as Collection).getItems();
+  const owners = members.filter((member) => {
+    const collection = entities.loadedCollection(member, name);
+    if (!collection?.isPartial?.()) return collection;
+    if (![member, ...itemsOf(member)].some((each) => changed.has(each))) return false;
+    throw conflict(meta, `its filtered collection ${name} may be out of date; load that under the lock`);
+  });
   const how = { ...UNCACHED, schema, refresh: true };
-  await fork.populate(copies, [name], { ...how, lookup: false });
-  const outdated = owners.filter((owner, index) => {
-    const collection = owner[name] as Collection;
-    const items = collection.getItems();
-    if (collection.isPartial?.()) {
-      if (![owner, ...items].some((each) => changed.has(each))) return false;
-      throw conflict(meta, `its filtered collection ${name} may be out of date; load that under the lock`);
-    }
-    const present = (copies[index]?.[name] as Collection).getItems().map((copy) => entities.twinIn(em, copy));
-    const known = new Set<unknown>(items);
-    const lacksRow = present.some((item) => !known.has(item));
-    if (lacksRow && !isNamed(owner)) {
+  const visible = await readElements(em, fork, owners, name, how);
+  const missingOf = (owner: Data) => new Set(itemsOf(owner)).difference(new Set(visible.get(owner)));
+  const doubtful = owners.filter((owner) => missingOf(owner).size > 0);
+  const unfiltered = await readElements(em, fork, doubtful, name, { ...how, filters: false });
+  const outdated = owners.filter((owner) => {
+    const [items, present, missing] = [itemsOf(owner), visible.get(owner) ?? [], missingOf(owner)];
+    const hidden = missing.intersection(new Set(unfiltered.get(owner)));
+    const [lacksRow, hasLostRow] = [!new Set(present).isSubsetOf(new Set(items)), hidden.size < missing.size];
+    if ((lacksRow || (hasLostRow && hidden.size > 0)) && !isNamed(owner)) {
       const remedy = 'load it under the lock, or name the entity in refresh if the collection has no filter';
-      throw conflict(meta, `its collection ${name} lacks a row; ${remedy}`);
+      throw conflict(meta, `its collection ${name} ${lacksRow ? 'lacks' : 'has lost'} a row; ${remedy}`);
     }
-    return lacksRow || present.length < items.length || (orderBy && present.some((item, i) => item !== items[i]));
+    return lacksRow || hasLostRow || (orderBy && hidden.size === 0 && present.some((item, i) => item !== items[i]));
   });
   if (outdated.length > 0) await em.populate(outdated, [name], how);
+}
+
+/** Returns the present elements of each owner's collection. An element that `em` does not know is undefined. */
+async function readElements(em: EntityManager, fork: EntityManager, owners: Data[], name: string, how: object) {
+  const copies = owners.map((owner) => entities.twinIn(fork, owner) as Data);
+  if (copies.length > 0) await fork.populate(copies, [name], { ...how, lookup: false });
+  const elementsOf = (copy: Data) => (copy[name] as Collection).getItems().map((each) => entities.twinIn(em, each));
+  return new Map(owners.map((owner, index) => [owner, elementsOf(copies[index] as Data)]));
 }

@@ -21,7 +21,7 @@ export interface EntityManager {
   getEntityFactory(): { create(name: string, row: Data, options: object): Data };
   getMetadata(): { get(name: string): Meta };
   getUnitOfWork(useContext?: boolean): UnitOfWork;
-  fork(options: { keepTransactionContext: boolean }): EntityManager;
+  fork(options: { keepTransactionContext?: boolean; useContext?: boolean }): EntityManager;
   count(name: string, where: Data[], options: object): Promise<number>;
   findOne(name: string, where: Data, options: object): Promise<unknown>;
   populate(entities: Data[], names: string[], options: object): Promise<unknown>;
@@ -39,7 +39,12 @@ export interface UnitOfWork {
   getIdentityMap(): Iterable<Data>;
   getOriginalEntityData(entity: Data): Data | undefined;
   tryGetById(name: string, entity: Data, schema?: string): Data | null | undefined;
-  merge(entity: Data, visited: Set<Data>): void;
+  getPersistStack(): Iterable<Data>;
+  getOrphanRemoveStack(): Iterable<Data>;
+  merge(entity: Data, visited?: Set<Data>): void;
+  persist(entity: Data): void;
+  scheduleOrphanRemoval(entity: Data): void;
+  unsetIdentity(entity: Data): void;
   clear(): void;
 }
 
@@ -66,6 +71,7 @@ export interface Property {
   embedded?: string[];
   /** For the inverse side of a relation, the property of the side that has the column. */
   mappedBy?: string;
+  inversedBy?: string;
   orderBy?: unknown;
   lazy?: boolean;
   formula?: unknown;
@@ -78,4 +84,5 @@ export interface Collection {
   isDirty(): boolean;
   isPartial?(): boolean;
   getItems(): Data[];
+  set(items: Data[]): void;
 }

@@ -28,6 +28,7 @@ interface Entry {
 interface Card {
   id: string;
   user: User | null;
+  wallet?: Wallet | null;
 }
 
 interface User {
@@ -73,6 +74,7 @@ const Card: EntitySchema<Card> = new EntitySchema<Card>({
   properties: {
     id: { type: 'string', primary: true },
     user: { kind: '1:1', entity: () => User, inversedBy: 'card', nullable: true },
+    wallet: { kind: '1:1', entity: () => Wallet, owner: true, nullable: true },
   },
 });
 const User: EntitySchema<User> = new EntitySchema<User>({
@@ -88,6 +90,14 @@ const Profile = new EntitySchema<{ user: User }>({
   name: 'Profile',
   properties: { user: { kind: '1:1', entity: () => User, inversedBy: 'profile', primary: true } },
 });
+const Group = new EntitySchema<{ id?: number; wallets: Collection<Wallet> }>({
+  name: 'Group',
+  tableName: 'wallet_group',
+  properties: {
+    id: { type: 'number', primary: true },
+    wallets: { kind: 'm:n', entity: () => Wallet, pivotTable: 'member', joinColumn: 'group_id' },
+  },
+});
 const Bill = new EntitySchema<Bill>({
   name: 'Bill',
   properties: {
@@ -102,9 +112,11 @@ const TABLES = [
   'wallet (id VARCHAR(64) PRIMARY KEY, balance INT, untracked INT, note TEXT, settings JSON, address_city TEXT, ' +
     'address_zip TEXT)',
   'entry (id VARCHAR(64) PRIMARY KEY, wallet_id VARCHAR(64), paid BOOLEAN DEFAULT FALSE)',
-  'card (id VARCHAR(64) PRIMARY KEY, user_id VARCHAR(64))',
+  'card (id VARCHAR(64) PRIMARY KEY, user_id VARCHAR(64), wallet_id VARCHAR(64))',
   'card_user (id VARCHAR(64) PRIMARY KEY)',
   'profile (user_id VARCHAR(64) PRIMARY KEY)',
+  'wallet_group (id SERIAL PRIMARY KEY)',
+  'member (group_id INT, wallet_id VARCHAR(64))',
   'bill (region VARCHAR(8), id VARCHAR(64), amount INT, version INT DEFAULT 1, PRIMARY KEY (region, id))',
 ];
 
@@ -138,13 +150,13 @@ const LOCKS = {
 
 async function ormOf({ url, isMysql }: Target, options: Partial<Options> = {}): Promise<MikroORM> {
   const { defineConfig } = await import(isMysql ? '@mikro-orm/mysql' : '@mikro-orm/postgresql');
-  const entities = [Wallet, Address, Entry, Card, User, Profile, Bill];
+  const entities = [Wallet, Address, Entry, Card, User, Profile, Group, Bill];
   return MikroORM.init(defineConfig({ clientUrl: url, ensureDatabase: false, entities, ...options }));
 }
 
 /** MikroORM 6 takes the parts of a filter as separate arguments. */
-function hideEmptyWallets(em: Em): void {
-  const filter = { name: 'open', cond: { balance: { $gt: 0 } }, entity: [Wallet] };
+function showOnly(em: Em, entity: object, cond: object): void {
+  const filter = { name: 'open', cond, entity: [entity] };
   Reflect.apply(em.addFilter, em, em.addFilter.length > 1 ? Object.values(filter) : [filter]);
 }
 
@@ -187,7 +199,7 @@ for (const target of process.env.HF_QUICK ? targets.slice(0, 1) : targets) {
 
     after(async () => {
       await orm.close();
-      await query(target, 'DROP TABLE wallet, entry, card, card_user, profile, bill');
+      await query(target, 'DROP TABLE wallet, entry, card, card_user, profile, wallet_group, member, bill');
     });
 
     test('the first transaction leaves its entities to the request, also through orm.em', async () => {
@@ -327,7 +339,7 @@ for (const target of process.env.HF_QUICK ? targets.slice(0, 1) : targets) {
 
       test("a rival's soft delete is a conflict, and the program's own is none", async () => {
         const [own, other] = [await earlierWallet(), await earlierWallet()];
-        for (const { em } of [own, other]) hideEmptyWallets(em);
+        for (const { em } of [own, other]) showOnly(em, Wallet, { balance: { $gt: 0 } });
         await call(own.em, () => (own.wallet.balance = 0));
         await call(own.em, () => {});
         await other.set('balance = 0');
@@ -378,6 +390,25 @@ for (const target of process.env.HF_QUICK ? targets.slice(0, 1) : targets) {
           if (strategy === 'joined') await refused(counted, 'HF_ETRANSACTION', /lacks a row/);
           else assert.equal(await counted, 1);
         }
+      });
+
+      test('a collection that was loaded without the filters keeps the rows that they hide', async () => {
+        const [em, id] = [newRequest(), await newWallet()];
+        const [unpaid] = await Promise.all([addEntry(id), addEntry(id, true)]);
+        showOnly(em, Entry, { paid: false });
+        const wallet = await em.findOneOrFail(Wallet, id, { populate: ['entries'], filters: false });
+        assert.equal(await call(em, () => wallet.entries.count()), 2);
+        await newRequest().nativeUpdate(Entry, unpaid, { wallet: await newWallet() });
+        assert.equal(await call(em, () => wallet.entries.count()), 1);
+      });
+
+      test("a one-to-one relation that has no inverse side gets a rival's new partner", async () => {
+        const [em, first, second] = [newRequest(), await newWallet(), await newWallet()];
+        const card = await em.findOneOrFail(Card, await em.insert(Card, { id: newName(), user: null, wallet: first }));
+        await newRequest().nativeUpdate(Card, card.id, { wallet: second });
+        assert.equal(await call(em, () => card.wallet?.id), second);
+        await em.flush();
+        assert.equal((await newRequest().findOneOrFail(Card, card.id)).wallet?.id, second);
       });
 
       test('a crowd of requests with earlier entities loses no update', async () => {
@@ -433,6 +464,59 @@ for (const target of process.env.HF_QUICK ? targets.slice(0, 1) : targets) {
       });
       assert.deepEqual(await row(id).then(({ balance, entries }) => [balance, entries.length]), [2, 2]);
     });
+
+    test('a retry deletes an element again, and inserts an entity from before the call', async () => {
+      const { em, id, wallet } = await earlierWallet();
+      await addEntry(id);
+      await wallet.entries.load();
+      const user = em.create(User, { id: newName() });
+      await retried(em, () => wallet.entries.removeAll());
+      assert.deepEqual([(await row(id)).entries.length, await newRequest().count(User, user.id)], [0, 1]);
+    });
+
+    test('a retry inserts a new entity from before the call with its relations and a generated key', async () => {
+      const [em, ids] = [newRequest(), [await newWallet(), await newWallet()]];
+      const group = em.create(Group, { wallets: await em.find(Wallet, ids) });
+      await retried(em, () => {});
+      await em.flush(); // version 6 keeps an entity without a key out of a transaction
+      const groups = await newRequest().find(Group, { wallets: ids }, { populate: ['wallets'] });
+      assert.deepEqual(groups.map(({ id, wallets }) => [id, wallets.length]), [[group.id, 2]]);
+    });
+
+    test('a failed transaction keeps the unsaved removal of an orphan', async () => {
+      const { em, id, wallet } = await earlierWallet();
+      await addEntry(id);
+      (await wallet.entries.load()).removeAll();
+      await assert.rejects(CALLS.transaction(em, never), /must not run/);
+      await em.flush();
+      assert.equal((await row(id)).entries.length, 0);
+    });
+
+    test('the rollback of a savepoint in the work keeps its orphans', async () => {
+      const { em, id, wallet } = await earlierWallet();
+      await addEntry(id);
+      await wallet.entries.load();
+      const failing = () => Promise.resolve(wallet.entries.removeAll()).then(never);
+      await CALLS.transaction(em, (tx) => assert.rejects(tx.transactional(failing), /must not run/));
+      await em.flush();
+      assert.equal((await row(id)).entries.length, 1);
+    });
+
+    const FAILURES: Record<string, (tx: Em, wallet: Wallet) => Promise<unknown>> = {
+      'loads and changes': (tx, { id }) => find(tx, id).then((found) => found.balance--),
+      'deletes': (tx, wallet) => tx.remove(wallet).flush(),
+    };
+    for (const [name, work] of Object.entries(FAILURES)) {
+      test(`no later flush writes an earlier reference that failed work ${name}`, async () => {
+        const [em, id] = [newRequest(), await newWallet()];
+        const card = await em.findOneOrFail(Card, await em.insert(Card, { id: newName(), user: null, wallet: id }));
+        const failing = (tx: Em) => work(tx, card.wallet as Wallet).then(never);
+        await assert.rejects(CALLS.transaction(em, failing), /must not run/);
+        await em.flush();
+        assert.equal((await row(id)).balance, 100);
+        assert.equal((await newRequest().findOneOrFail(Card, card.id)).wallet?.id, id);
+      });
+    }
 
     test('no later flush writes the changes of failed work', async () => {
       const { em, id, wallet } = await earlierWallet();
