@@ -87,7 +87,10 @@ export class Attempt {
     try {
       return await this.#run();
     } catch (error) {
-      this.#checkpoint?.undo(); // or a retry would repeat the changes, and a later flush would write them unlocked
+      // Without the undo, a retry would repeat the work's changes, and a later flush would write them without the lock.
+      // But after a commit, the undo would make a later flush insert the earlier new entities again.
+      const mayHaveCommitted = this.#isClosed && !hasCode(error, 'HF_RETRY');
+      if (!mayHaveCommitted) this.#checkpoint?.undo();
       throw error;
     } finally {
       this.#checkpoint?.release();

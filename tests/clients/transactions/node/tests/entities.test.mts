@@ -483,6 +483,15 @@ for (const target of process.env.HF_QUICK ? targets.slice(0, 1) : targets) {
       assert.deepEqual(groups.map(({ id, wallets }) => [id, wallets.length]), [[group.id, 2]]);
     });
 
+    test('a commit that is in doubt does not let a later flush insert a new entity again', async () => {
+      const [em, id] = [newRequest(), await newWallet()];
+      em.create(Group, { wallets: [await find(em, id)] });
+      const begin: Begin<Em> = (fn) => em.transactional(fn).then(never);
+      await refused(store.transaction(newName(), begin, () => {}), 'HF_EINDOUBT');
+      await em.flush();
+      assert.equal(await newRequest().count(Group, { wallets: id }), 1);
+    });
+
     test('a failed transaction keeps the unsaved removal of an orphan', async () => {
       const { em, id, wallet } = await earlierWallet();
       await addEntry(id);
