@@ -17,6 +17,8 @@ DAYS = [datetime.date.today() + datetime.timedelta(days) for days in range(3, 36
 SOON = DAYS[0]
 DAY_S = 86400
 
+zoneinfo.reset_tzpath([FILES])  # the agent has copies of these, and Python may have files of another version
+
 
 @pytest.fixture(scope="module", autouse=True)
 def can_hide():
