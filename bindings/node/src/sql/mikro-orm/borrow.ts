@@ -27,7 +27,7 @@ export function lenderOf(entity: Data): UnitOfWork | undefined {
   return loans.get(entity)?.[0];
 }
 
-/** It passes each report on to the innermost transactional(), so the rollback of a savepoint discards its own. */
+/** The fork passes each change on to the innermost transactional(), so a savepoint's rollback discards its changes. */
 function borrowerFor(em: EntityManager): UnitOfWork {
   const forwarder = em.fork({ useContext: true });
   return forwarder.getUnitOfWork() === em.getUnitOfWork() ? forwarder.getUnitOfWork(false) : em.getUnitOfWork();
@@ -52,7 +52,7 @@ async function ownersIn(em: EntityManager): Promise<Map<Data, UnitOfWork>> {
   return owners;
 }
 
-/** It is off unless a query names it. The query never continues, so it sends nothing. */
+/** This filter is off unless a query names it. That query then never continues, so it sends nothing. */
 const OWNER_FILTER = {
   default: false,
   cond: (args: { tell(em: EntityManager): void }, _type: string, em: EntityManager) =>

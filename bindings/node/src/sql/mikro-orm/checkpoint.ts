@@ -89,7 +89,7 @@ function ofContent(value: unknown, seen: Set<unknown>): Undo[] {
   return [() => entities.replace(value, Array.isArray(value) ? { ...content, length } : content), ...inner];
 }
 
-/** MikroORM does not tell which elements are unsaved. Only of a new entity's collection is it known that all are. */
+/** MikroORM does not tell which elements are unsaved, except that all elements of a new entity's collection are. */
 function ofCollection(em: EntityManager, entity: Data, { name }: Property): Undo {
   const isNew = !entities.isStored(em, entity);
   const isDirty = () => (entity[name] as Collection | undefined)?.isDirty();
