@@ -142,14 +142,9 @@ static int outcome(const admin *a)
 
 /* ---- list ---- */
 
-/* Finds the fence that a majority has. A server that granted late has drawn a fence of its own, higher or lower. A
- * reader's entries keep the numbers that the servers drew, of which its fence is the highest. */
+/* Finds the fence that a majority has. A server that granted late has drawn a fence of its own, higher or lower. */
 static void vote_for_fence(hf__listed *item, int64_t fence)
 {
-    if (item->entry.mode == HF_MODE_SHARED) {
-        item->entry.fence = MAX(item->entry.fence, fence);
-        return;
-    }
     if (item->fence_lead < 0)
         item->entry.fence = fence;
     item->fence_lead += fence == item->entry.fence ? 1 : -1;

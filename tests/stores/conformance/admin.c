@@ -12,9 +12,8 @@ static void list_shows_the_queue(suite_state *s)
     const char *name = fresh_name();
     hf_claim    one = claim_first(s->kind, name), two = claim_second(s->kind, name);
     listing     l;
-    hf_verdict  grant = attempt(s->a, &one, true);
+    int64_t     fence = must_grant(s->a, &one);
 
-    assert_int_equal(grant.answer, HF_GRANTED);
     must_wait(s->b, &two);
     list_name(s->b, name, strlen(name), &l);
     assert_int_equal(l.held, 1);
@@ -22,10 +21,7 @@ static void list_shows_the_queue(suite_state *s)
     assert_int_equal(l.entries[0].place, 0);
     assert_int_equal(l.entries[0].kind, s->kind->kind);
     assert_int_equal(l.entries[0].mode, s->kind->first_mode);
-    if (one.mode == HF_MODE_SHARED && l.entries[0].votes > grant.votes) /* a server of Redlock has granted late */
-        assert_true(l.entries[0].fence >= grant.fence);
-    else
-        assert_int_equal(l.entries[0].fence, grant.fence);
+    assert_int_equal(l.entries[0].fence, fence);
     assert_int_equal(l.entries[0].weight, s->kind->weight);
     assert_int_equal(l.entries[0].limit, s->kind->limit);
     assert_true(entry_is(&l.entries[0], &one));

@@ -737,6 +737,27 @@ static void a_listing_shows_the_fence_of_the_grant(void **state)
     must_close(client);
 }
 
+/* The first server draws the highest number, which becomes the fence. The changed key then stands for a server that
+ * granted late and drew a still higher one. */
+static void a_listing_shows_the_fence_of_a_reader(void **state)
+{
+    (void)state;
+    hf_client *client = open_url(url_with("durable=yes&fence=majority"));
+    hf_lock   *lock = must_reader(client, "read", NULL);
+
+    await_all_votes(client);
+    redis_do(redis_set_of(set, 0), "SET redisson_lock_token:{read} 3000000000000000");
+    int64_t fence = must_acquire(lock, SOON_MS).fence;
+
+    assert_soon(holding("read") == SERVERS);
+    redis_do(redis_set_of(set, 1), "EVAL %s 0 %lld",
+             "return redis.call('INCRBY', redis.call('KEYS', '{read}:*:rwlock_timeout:1')[1], ARGV[1])",
+             (long long)fence);
+    assert_int_equal(must_list(client, "read")->of[0].fence, fence);
+    hf_free(lock);
+    must_close(client);
+}
+
 /* Each round stops two other servers, so consecutive majorities share few servers. The servers start with very
  * different fences, as they would with skewed clocks. */
 static void the_fence_of_a_majority_rises(void **state)
@@ -821,6 +842,7 @@ int main(void)
         TEST(an_undo_that_outlives_its_connection_removes_no_vote),
         TEST(contending_clients_acquire_one_after_another),
         TEST(a_listing_shows_the_fence_of_the_grant),
+        TEST(a_listing_shows_the_fence_of_a_reader),
         TEST(the_fence_of_a_majority_rises),
         TEST(a_restarted_server_does_not_vote_for_max_lease),
         TEST(killed_servers_vote_again_after_their_restart),

@@ -23,6 +23,7 @@ void hf__redis_raise(hf_store *base, hf_request *request, int64_t fence)
     hf__redis      *store = (hf__redis *)base;
     const hf_claim *claim = request->claim;
     bool            plain = store->config.layout == HF__LAYOUT_PLAIN;
+    bool            reader = claim->kind == HF_KIND_RW && claim->mode == HF_MODE_SHARED;
     hf__operation  *op = hf__operation_new(store, request, on_reply, NULL, 2);
     char            field[HF__TOKEN_TEXT + sizeof ":write"];
 
@@ -31,11 +32,12 @@ void hf__redis_raise(hf_store *base, hf_request *request, int64_t fence)
     if (plain)
         hf__plain_token(store, claim, field);
     else
-        snprintf(field, sizeof field, "%s%s", op->owner,
-                 claim->kind == HF_KIND_RW && claim->mode == HF_MODE_EXCLUSIVE ? ":write" : "");
-    hf__operation_script(op, &hf__script_raise_fence, 2, 4);
+        snprintf(field, sizeof field, "%s%s", op->owner, claim->kind == HF_KIND_RW && !reader ? ":write" : "");
+    hf__operation_script(op, &hf__script_raise_fence, reader ? 3 : 2, 4);
     hf__operation_lock_key(op);
     hf__operation_key(op, plain ? HF__TOKEN_PLAIN : HF__TOKEN);
+    if (reader)
+        hf__operation_reader_key(op);
     hf__resp_text(&op->text, field);
     hf__resp_number(&op->text, fence);
     hf__resp_number(&op->text, store->config.fence_keep_ms);

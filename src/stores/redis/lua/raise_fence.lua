@@ -3,6 +3,7 @@
 --
 -- KEYS     1 lock
 --          2 last fence
+--          3 for a reader: its lease key, whose value is its fence
 -- ARGV     1 the owner's hash field, or its token in the plain layout
 --          2 new fence
 --          3 TTL of the fence (ms)
@@ -28,5 +29,9 @@ if last < tonumber(ARGV[2]) then
   else
     redis.call('SET', KEYS[2], ARGV[2], 'PX', math.max(left, tonumber(ARGV[3])))
   end
+end
+local lease = KEYS[3] and redis.call('PTTL', KEYS[3]) or 0
+if lease > 0 then
+  redis.call('SET', KEYS[3], ARGV[2], 'PX', string.format('%.0f', lease))
 end
 return 1
