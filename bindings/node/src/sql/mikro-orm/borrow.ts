@@ -9,22 +9,29 @@ import type { Data, EntityManager, UnitOfWork } from './types';
 
 const UNFILTERED = 'MikroORM has not applied a global filter to init(); use a RequestContext, or MikroORM 6 or 7';
 
-/** The owner of each borrowed entity, followed by its borrowers. Transactions can be nested or run side by side. */
-const loans = new WeakMap<Data, UnitOfWork[]>();
+interface Loan {
+  owner: EntityManager;
+  /** Transactions can be nested or run side by side. */
+  borrowers: UnitOfWork[];
+}
+
+const loans = new WeakMap<Data, Loan>();
 
 /** Returns the function that gives the entities back. */
 export async function borrow(em: EntityManager): Promise<() => void> {
-  const borrowed = [...(await ownersIn(em))].filter(([, owner]) => owner !== em.getUnitOfWork());
+  const borrowed = [...(await ownersIn(em))].filter(([, owner]) => owner.getUnitOfWork(false) !== em.getUnitOfWork());
   if (borrowed.length === 0) return () => {};
   const borrower = borrowerFor(em);
-  for (const [entity, owner] of borrowed) setHolders(entity, [...(loans.get(entity) ?? [owner]), borrower]);
+  const othersOf = (entity: Data) => loans.get(entity)?.borrowers.filter((each) => each !== borrower) ?? [];
+  for (const [entity, owner] of borrowed) setLoan(entity, { owner, borrowers: [...othersOf(entity), borrower] });
   return () => {
-    for (const [entity] of borrowed) setHolders(entity, loans.get(entity)?.filter((each) => each !== borrower) ?? []);
+    for (const [entity, owner] of borrowed) setLoan(entity, { owner, borrowers: othersOf(entity) });
   };
 }
 
-export function lenderOf(entity: Data): UnitOfWork | undefined {
-  return loans.get(entity)?.[0];
+/** It is undefined unless the entity is borrowed. */
+export function ownerOf(entity: Data): EntityManager | undefined {
+  return loans.get(entity)?.owner;
 }
 
 /** The fork passes each change on to the innermost transactional(), so a savepoint's rollback discards its changes. */
@@ -33,20 +40,20 @@ function borrowerFor(em: EntityManager): UnitOfWork {
   return forwarder.getUnitOfWork() === em.getUnitOfWork() ? forwarder.getUnitOfWork(false) : em.getUnitOfWork();
 }
 
-function setHolders(entity: Data, holders: UnitOfWork[]): void {
-  if (holders.length > 1) loans.set(entity, holders);
+function setLoan(entity: Data, loan: Loan): void {
+  if (loan.borrowers.length > 0) loans.set(entity, loan);
   else loans.delete(entity);
-  holders.at(-1)?.merge(entity, new Set([entity]));
+  (loan.borrowers.at(-1) ?? loan.owner.getUnitOfWork(false)).merge(entity, new Set([entity]));
 }
 
 /** The entity manager of a RequestContext cannot be asked, because it passes each query on to the transaction. */
-async function ownersIn(em: EntityManager): Promise<Map<Data, UnitOfWork>> {
-  const request = em.config.get('context')(em.name)?.getUnitOfWork(false);
-  const ofRequest = new Set(request?.getIdentityMap());
-  const owners = new Map<Data, UnitOfWork>();
+async function ownersIn(em: EntityManager): Promise<Map<Data, EntityManager>> {
+  const request = em.config.get('context')(em.name);
+  const ofRequest = new Set(request?.getUnitOfWork(false).getIdentityMap());
+  const owners = new Map<Data, EntityManager>();
   for (const entity of [...em.getUnitOfWork().getIdentityMap()]) {
     if (!entities.isManaged(entity) || !entities.isStored(em, entity)) continue;
-    const known = lenderOf(entity) ?? (ofRequest.has(entity) ? request : undefined);
+    const known = ownerOf(entity) ?? (ofRequest.has(entity) ? request : undefined);
     owners.set(entity, known ?? (await askForOwner(em, entity)));
   }
   return owners;
@@ -60,12 +67,12 @@ const OWNER_FILTER = {
 };
 
 /** MikroORM tells an entity's owner only to the filters of a query that the entity starts. */
-async function askForOwner(em: EntityManager, entity: Data): Promise<UnitOfWork> {
+async function askForOwner(em: EntityManager, entity: Data): Promise<EntityManager> {
   const filters = em.config.get('filters');
   // It comes first, because the program's own filters may fail for want of arguments.
   if (!filters.holdfastOwner) em.config.set('filters', { holdfastOwner: OWNER_FILTER, ...filters });
   const { promise, resolve: tell, reject } = Promise.withResolvers<EntityManager>();
   const options = { filters: { holdfastOwner: { tell } }, flushMode: 'commit', disableIdentityMap: false };
   entities.reload(entity, options).then(() => reject(new HoldfastError('HF_EUNSUPPORTED', UNFILTERED)), reject);
-  return (await promise).getUnitOfWork();
+  return promise;
 }

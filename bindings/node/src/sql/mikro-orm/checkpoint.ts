@@ -1,20 +1,19 @@
 // SPDX-License-Identifier: MIT
 /** Takes the changes of failed work out of MikroORM's earlier entities. A rollback leaves them there. */
-import { HoldfastError } from '../../error';
 import { hasMethod, isObject, type Checkpoint } from '../session';
-import { borrow, lenderOf } from './borrow';
+import { borrow, ownerOf } from './borrow';
 import * as entities from './entities';
+import { reportLoss } from './losses';
 import type { Collection, Data, EntityManager, Property } from './types';
 
 type Undo = () => void;
 
-/** The entities whose relations a rollback could not restore. */
-const lacking = new WeakSet<Data>();
-
 export async function checkpoint(em: EntityManager): Promise<Checkpoint> {
   const release = await borrow(em);
   const unit = em.getUnitOfWork();
-  const all = [...new Set([...unit.getIdentityMap(), ...unit.getPersistStack()])];
+  const known = [...unit.getIdentityMap(), ...unit.getPersistStack()];
+  const persisted = known.filter((entity) => !entities.isStored(em, entity));
+  const all = withNewRelatives(em, known);
   const stored = all.filter((entity) => entities.isStored(em, entity));
   const unsaved = all.filter((entity) => !entities.isStored(em, entity));
   const orphans = [...unit.getOrphanRemoveStack()];
@@ -27,20 +26,19 @@ export async function checkpoint(em: EntityManager): Promise<Checkpoint> {
     unit.clear(); // of the work's new entities and pending deletions
     for (const entity of unsaved) unit.unsetIdentity(entity); // a flush has made it count as stored
     for (const entity of stored) unit.merge(entity, new Set([entity]));
-    for (const entity of unsaved) unit.persist(entity);
-    for (const orphan of orphans) (lenderOf(orphan) ?? unit).scheduleOrphanRemoval(orphan);
+    for (const entity of persisted) unit.persist(entity);
+    for (const orphan of orphans) (ownerOf(orphan)?.getUnitOfWork(false) ?? unit).scheduleOrphanRemoval(orphan);
   };
   return { undo, release };
 }
 
-export function refuseLostChanges(em: EntityManager): void {
-  const [entity] = [...em.getUnitOfWork().getIdentityMap()].filter((each) => lacking.delete(each));
-  if (!entity) return;
-  throw new HoldfastError(
-    'HF_ETRANSACTION',
-    `an entity ${entity.constructor.name} has a relation that a rollback could not restore; load the entity and ` +
-      'change its relations inside the work',
-  );
+/** A flush also inserts the new entities to which it cascades. */
+function withNewRelatives(em: EntityManager, known: Data[]): Data[] {
+  const all = new Set(known);
+  for (const entity of all) {
+    for (const relative of entities.relativesOf(em, entity)) if (!entities.isStored(em, relative)) all.add(relative);
+  }
+  return [...all];
 }
 
 /** A flush replaces the snapshot, and a setter may change it, so that comes last. */
@@ -50,7 +48,7 @@ function undosOf(em: EntityManager, entity: Data, seen: Set<unknown>): Undo[] {
   const snapshot = { ...unit.getOriginalEntityData(entity) };
   const own = entities.metaOf(em, entity).props.filter((each) => !each.embedded && (each.setter || !each.getter));
   const undos = own.map((property) =>
-    entities.isToMany(property) ? ofCollection(em, entity, property) : ofValue(em, entity, property, seen),
+    entities.isToMany(property) ? ofCollection(em, entity, property) : ofValue(entity, property, seen),
   );
   return [...undos, () => entities.replace(unit.getOriginalEntityData(entity) ?? {}, snapshot)];
 }
@@ -68,13 +66,10 @@ function ofReference(em: EntityManager, entity: Data): Undo {
   };
 }
 
-function ofValue(em: EntityManager, entity: Data, property: Property, seen: Set<unknown>): Undo {
+function ofValue(entity: Data, property: Property, seen: Set<unknown>): Undo {
   const value = entity[property.name];
-  const target = entities.isToOne(property) ? entities.targetOf(value) : undefined;
-  const isLost = target && !entities.isStored(em, target) && !seen.has(target);
-  const undos = target ? [] : ofContent(value, seen);
+  const undos = entities.isToOne(property) && entities.targetOf(value) ? [] : ofContent(value, seen);
   return () => {
-    if (isLost) lacking.add(entity);
     if (entity[property.name] !== value) entity[property.name] = value;
     for (const undo of undos) undo();
   };
@@ -89,19 +84,25 @@ function ofContent(value: unknown, seen: Set<unknown>): Undo[] {
   return [() => entities.replace(value, Array.isArray(value) ? { ...content, length } : content), ...inner];
 }
 
-/** MikroORM does not tell which elements are unsaved, except that all elements of a new entity's collection are. */
-function ofCollection(em: EntityManager, entity: Data, { name }: Property): Undo {
+/**
+ * MikroORM does not tell which of the stored elements the program has added or removed. With a one-to-many relation,
+ * those elements have the change themselves.
+ */
+function ofCollection(em: EntityManager, entity: Data, { name, kind }: Property): Undo {
   const isNew = !entities.isStored(em, entity);
   const isDirty = () => (entity[name] as Collection | undefined)?.isDirty();
-  const [isUnsaved, items] = [isDirty(), entities.loadedCollection(entity, name)?.getItems()];
+  const loadedItems = () => entities.loadedCollection(entity, name)?.getItems();
+  const [wasDirty, items, elements] = [isDirty(), loadedItems(), entities.elementsOf(entity, name)];
+  const added = elements.filter((item) => isNew || !entities.isStored(em, item));
   const stored = isNew ? [] : items?.filter((item) => entities.isStored(em, item));
+  const areChangesKnown = !wasDirty || isNew || kind === '1:m' || (!items && added.length === elements.length);
   return () => {
-    const present = entities.loadedCollection(entity, name)?.getItems();
+    const present = loadedItems();
     const isSame = present?.length === items?.length && (items ?? []).every((item, i) => item === present?.[i]);
-    if (isUnsaved && !isNew) lacking.add(entity);
-    if (isSame && !isDirty() && !isNew) return;
+    if (!areChangesKnown) reportLoss(ownerOf(entity) ?? em, entity, name);
+    if (isSame && !isDirty() && !wasDirty && !isNew) return;
     entity[name] = undefined;
     entities.hydrate(em, entity, { [name]: stored });
-    if (isNew) (entity[name] as Collection).set(items ?? []);
+    if (added.length > 0) (entity[name] as Collection).add(added);
   };
 }

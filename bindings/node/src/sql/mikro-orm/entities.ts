@@ -72,6 +72,19 @@ export function loadedCollection(entity: Data, name: string): Collection | undef
   return collection?.isInitialized() ? collection : undefined;
 }
 
+/** A collection that is not loaded has the elements that the program has added. */
+export function elementsOf(entity: Data, name: string): Data[] {
+  return (entity[name] as Collection | undefined)?.getItems(false) ?? [];
+}
+
+export function relativesOf(em: EntityManager, entity: Data): Data[] {
+  return metaOf(em, entity).props.flatMap((property) => {
+    if (isToMany(property)) return elementsOf(entity, property.name);
+    const target = isToOne(property) && targetOf(entity[property.name]);
+    return target ? [target] : [];
+  });
+}
+
 /** Gives the entity these parts of its row, as a query does. */
 export function hydrate(em: EntityManager, entity: Data, parts: Data): void {
   const [isNew, convertsTypes] = [false, true];

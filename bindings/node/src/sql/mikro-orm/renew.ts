@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: MIT
 /** Gives the entities from before a lock the values of their rows. It reads those into copies, in a fork. */
 import { HoldfastError } from '../../error';
-import { refuseLostChanges } from './checkpoint';
 import * as entities from './entities';
 import type { Collection, Data, EntityManager, Meta, Property } from './types';
 
@@ -29,7 +28,6 @@ const UNCACHED = { cache: false, connectionType: 'write' };
 export async function renew(em: EntityManager, refresh: readonly object[]): Promise<void> {
   const earlier = [...em.getUnitOfWork().getIdentityMap()].filter((entity) => entities.isLoaded(em, entity));
   const isNamed = namedBy(em, refresh);
-  refuseLostChanges(em);
   const [fork, groups] = [em.fork({ keepTransactionContext: true }), groupsOf(em, earlier)];
   const renewals: Renewal[] = [];
   for (const group of groups) {

@@ -19,6 +19,7 @@ export interface EntityManager {
   getComparator(): { prepareEntity(entity: Data): Data; diffEntities(name: string, from: Data, to: Data): Data };
   getDriver(): { find(name: string, where: object, options: object): Promise<Data[]> };
   getEntityFactory(): { create(name: string, row: Data, options: object): Data };
+  getEventManager(): { registerSubscriber(subscriber: Subscriber): void };
   getMetadata(): { get(name: string): Meta };
   getUnitOfWork(useContext?: boolean): UnitOfWork;
   fork(options: { keepTransactionContext?: boolean; useContext?: boolean }): EntityManager;
@@ -26,6 +27,10 @@ export interface EntityManager {
   findOne(name: string, where: Data, options: object): Promise<unknown>;
   populate(entities: Data[], names: string[], options: object): Promise<unknown>;
   flush(): Promise<void>;
+}
+
+export interface Subscriber {
+  beforeFlush(event: { uow: UnitOfWork }): void;
 }
 
 interface Connection {
@@ -83,6 +88,6 @@ export interface Collection {
   isInitialized(): boolean;
   isDirty(): boolean;
   isPartial?(): boolean;
-  getItems(): Data[];
-  set(items: Data[]): void;
+  getItems(mustBeLoaded?: boolean): Data[];
+  add(items: Data[]): void;
 }

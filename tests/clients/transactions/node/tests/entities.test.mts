@@ -17,6 +17,12 @@ interface Wallet {
   settings: { limits: number[] };
   address: { city: string; zip: string };
   entries: Collection<Entry>;
+  groups: Collection<Group>;
+}
+
+interface Group {
+  id?: number;
+  wallets: Collection<Wallet>;
 }
 
 interface Entry {
@@ -59,6 +65,7 @@ const Wallet: EntitySchema<Wallet> = new EntitySchema<Wallet>({
     settings: { type: 'json' },
     address: { kind: 'embedded', entity: () => Address },
     entries: { kind: '1:m', entity: () => Entry, mappedBy: 'wallet', orphanRemoval: true },
+    groups: { kind: 'm:n', entity: () => Group, mappedBy: 'wallets' },
   },
 });
 const Entry: EntitySchema<Entry> = new EntitySchema<Entry>({
@@ -90,12 +97,12 @@ const Profile = new EntitySchema<{ user: User }>({
   name: 'Profile',
   properties: { user: { kind: '1:1', entity: () => User, inversedBy: 'profile', primary: true } },
 });
-const Group = new EntitySchema<{ id?: number; wallets: Collection<Wallet> }>({
+const Group: EntitySchema<Group> = new EntitySchema<Group>({
   name: 'Group',
   tableName: 'wallet_group',
   properties: {
     id: { type: 'number', primary: true },
-    wallets: { kind: 'm:n', entity: () => Wallet, pivotTable: 'member', joinColumn: 'group_id' },
+    wallets: { kind: 'm:n', entity: () => Wallet, inversedBy: 'groups', pivotTable: 'member', joinColumn: 'group_id' },
   },
 });
 const Bill = new EntitySchema<Bill>({
@@ -116,7 +123,7 @@ const TABLES = [
   'card_user (id VARCHAR(64) PRIMARY KEY)',
   'profile (user_id VARCHAR(64) PRIMARY KEY)',
   'wallet_group (id SERIAL PRIMARY KEY)',
-  'member (group_id INT, wallet_id VARCHAR(64))',
+  'member (group_id INT, wallet_id VARCHAR(64), PRIMARY KEY (group_id, wallet_id))',
   'bill (region VARCHAR(8), id VARCHAR(64), amount INT, version INT DEFAULT 1, PRIMARY KEY (region, id))',
 ];
 
@@ -448,11 +455,45 @@ for (const target of process.env.HF_QUICK ? targets.slice(0, 1) : targets) {
       assert.equal(entries.length, 1);
     });
 
-    test('a retry does not drop an unsaved element in silence', async () => {
-      const { em, wallet } = await earlierWallet();
-      wallet.entries.add(em.create(Entry, { id: newName(), wallet }));
-      await refused(retried(em, () => {}), 'HF_ETRANSACTION', /Wallet has a relation that a rollback/);
-    });
+    /** Each has a transaction that flushes and fails, and then tries to save what the program has changed before. */
+    const SECOND_TRIES: Record<string, (em: Em) => Promise<void>> = {
+      'a retry': (em) => retried(em, () => {}),
+      'a flush after failed work': (em) =>
+        assert.rejects(CALLS.transaction(em, never), /must not run/).then(() => em.flush()),
+    };
+    for (const [name, tryAgain] of Object.entries(SECOND_TRIES)) {
+      for (const [isLoaded, persist] of [[true, true], [true, false], [false, true], [false, false]]) {
+        test(`${name} saves a new element (loaded collection: ${isLoaded}, persisted: ${persist})`, async () => {
+          const { em, id, wallet } = await earlierWallet();
+          await addEntry(id);
+          if (isLoaded) await wallet.entries.load();
+          wallet.entries.add(em.create(Entry, { id: newName(), wallet }, { persist }));
+          await tryAgain(em);
+          assert.deepEqual([(await row(id)).entries.length, (await wallet.entries.load()).length], [2, 2]);
+        });
+      }
+
+      test(`${name} saves a new entity that only a relation knows`, async () => {
+        const em = newRequest();
+        const card = await em.findOneOrFail(Card, await em.insert(Card, { id: newName(), user: null }));
+        const { id } = (card.user = em.create(User, { id: newName() }, { persist: false }));
+        await tryAgain(em);
+        assert.equal((await newRequest().findOneOrFail(User, id, { populate: ['card'] })).card?.id, card.id);
+      });
+
+      async function changeManyToMany(em: Em): Promise<void> {
+        const group = em.create(Group, { wallets: [await find(em, await newWallet())] });
+        await em.flush();
+        group.wallets.set([await find(em, await newWallet())]);
+        await refused(tryAgain(em), 'HF_ETRANSACTION', /lost the unsaved changes of .*Group\.wallets/);
+        await em.flush();
+      }
+
+      test(`${name} reports the lost changes of a many-to-many collection`, () => changeManyToMany(newRequest()));
+
+      test(`in a RequestContext, ${name} reports the lost changes of a many-to-many collection`, () =>
+        RequestContext.create(newRequest(), () => changeManyToMany(orm.em as Em)));
+    }
 
     test('a retry finds a collection as it was', async () => {
       const { em, id, wallet } = await earlierWallet();
