@@ -3,12 +3,13 @@
 import { hasMethod, isObject, type Checkpoint } from '../session';
 import { borrow, ownerOf } from './borrow';
 import * as entities from './entities';
-import { reportLoss } from './losses';
+import { foreseeLosses } from './losses';
 import type { Collection, Data, EntityManager, Property } from './types';
 
 type Undo = () => void;
 
 export async function checkpoint(em: EntityManager): Promise<Checkpoint> {
+  const reportLosses = await foreseeLosses(em);
   const release = await borrow(em);
   const unit = em.getUnitOfWork();
   const known = [...unit.getIdentityMap(), ...unit.getPersistStack()];
@@ -20,6 +21,7 @@ export async function checkpoint(em: EntityManager): Promise<Checkpoint> {
   const seen = new Set<unknown>(all);
   const undos = all.flatMap((entity) => undosOf(em, entity, seen));
   const undo = () => {
+    reportLosses();
     // An entity that the work has deleted is no longer managed, and only a merge that cascades takes it back.
     for (const entity of stored) unit.merge(entity, entities.isManaged(entity) ? new Set([entity]) : undefined);
     for (const each of undos) each();
@@ -43,26 +45,28 @@ function withNewRelatives(em: EntityManager, known: Data[]): Data[] {
 
 /** A flush replaces the snapshot, and a setter may change it, so that comes last. */
 function undosOf(em: EntityManager, entity: Data, seen: Set<unknown>): Undo[] {
-  if (!entities.isInitialized(entity)) return [ofReference(em, entity)];
+  const own = entities.metaOf(em, entity).props.filter((each) => !each.embedded && (each.setter || !each.getter));
+  const collections = own.filter(entities.isToMany).map((property) => ofCollection(em, entity, property));
+  const others = own.filter((property) => !entities.isToMany(property));
+  const values = new Map(others.map((property) => [property.name, ofValue(entity, property, seen)]));
+  if (!entities.isInitialized(entity)) return [ofReference(em, entity, values), ...collections];
   const unit = em.getUnitOfWork();
   const snapshot = { ...unit.getOriginalEntityData(entity) };
-  const own = entities.metaOf(em, entity).props.filter((each) => !each.embedded && (each.setter || !each.getter));
-  const undos = own.map((property) =>
-    entities.isToMany(property) ? ofCollection(em, entity, property) : ofValue(entity, property, seen),
-  );
-  return [...undos, () => entities.replace(unit.getOriginalEntityData(entity) ?? {}, snapshot)];
+  const ofSnapshot = () => entities.replace(unit.getOriginalEntityData(entity) ?? {}, snapshot);
+  return [...values.values(), ...collections, ofSnapshot];
 }
 
-/** A reference that the work has loaded stays loaded, so it only loses the changes that no flush has sent. */
-function ofReference(em: EntityManager, entity: Data): Undo {
-  const collections = entities.metaOf(em, entity).props.filter(entities.isToMany);
-  const undos = collections.map((property) => ofCollection(em, entity, property));
-  const snapshot = () => ({ ...em.getUnitOfWork().getOriginalEntityData(entity) });
+/** A reference that has been loaded or flushed stays loaded, so only its unsaved values are taken back. */
+function ofReference(em: EntityManager, entity: Data, values: Map<string, Undo>): Undo {
+  const snapshot = () => em.getUnitOfWork().getOriginalEntityData(entity) ?? {};
   const key = em.getComparator().prepareEntity(entity);
+  const earlier = entities.hasRow(em, entity) ? entities.unsavedOf(em, entity) : [];
   return () => {
-    if (entities.isInitialized(entity)) entities.hydrate(em, entity, snapshot());
+    if (entities.isInitialized(entity)) entities.hydrate(em, entity, { ...snapshot() });
     else if (!entities.hasRow(em, entity)) entities.restoreReference(em, entity, key); // the work has deleted it
-    for (const undo of undos) undo();
+    const unsaved = [...earlier, ...entities.unsavedOf(em, entity)];
+    for (const name of unsaved) values.get(entities.rootOf(entities.metaOf(em, entity), name))?.();
+    for (const name of earlier) delete snapshot()[name];
   };
 }
 
@@ -84,22 +88,17 @@ function ofContent(value: unknown, seen: Set<unknown>): Undo[] {
   return [() => entities.replace(value, Array.isArray(value) ? { ...content, length } : content), ...inner];
 }
 
-/**
- * MikroORM does not tell which of the stored elements the program has added or removed. With a one-to-many relation,
- * those elements have the change themselves.
- */
-function ofCollection(em: EntityManager, entity: Data, { name, kind }: Property): Undo {
+/** An element is known to be an unsaved addition only if it or the collection's entity is new. */
+function ofCollection(em: EntityManager, entity: Data, { name }: Property): Undo {
   const isNew = !entities.isStored(em, entity);
   const isDirty = () => (entity[name] as Collection | undefined)?.isDirty();
   const loadedItems = () => entities.loadedCollection(entity, name)?.getItems();
-  const [wasDirty, items, elements] = [isDirty(), loadedItems(), entities.elementsOf(entity, name)];
-  const added = elements.filter((item) => isNew || !entities.isStored(em, item));
+  const [wasDirty, items] = [isDirty(), loadedItems()];
+  const added = entities.elementsOf(entity, name).filter((item) => isNew || !entities.isStored(em, item));
   const stored = isNew ? [] : items?.filter((item) => entities.isStored(em, item));
-  const areChangesKnown = !wasDirty || isNew || kind === '1:m' || (!items && added.length === elements.length);
   return () => {
     const present = loadedItems();
     const isSame = present?.length === items?.length && (items ?? []).every((item, i) => item === present?.[i]);
-    if (!areChangesKnown) reportLoss(ownerOf(entity) ?? em, entity, name);
     if (isSame && !isDirty() && !wasDirty && !isNew) return;
     entity[name] = undefined;
     entities.hydrate(em, entity, { [name]: stored });

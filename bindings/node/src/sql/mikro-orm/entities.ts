@@ -48,6 +48,24 @@ export async function load(em: EntityManager, entity: Data): Promise<void> {
   await em.findOne(entity.constructor.name, entity, { schema: schemaOf(entity), flushMode: 'commit', cache: false });
 }
 
+/** The keys in which the entity differs from its snapshot. A comparison misses a relative that has no key yet. */
+export function unsavedOf(em: EntityManager, entity: Data): string[] {
+  const isNew = (target?: Data) => target && !isStored(em, target);
+  const relations = metaOf(em, entity).props.filter((each) => isToOne(each) && isNew(targetOf(entity[each.name])));
+  return [...differing(em, entity, em.getComparator().prepareEntity(entity)), ...relations.map(({ name }) => name)];
+}
+
+export function differing(em: EntityManager, entity: Data, values: Data): string[] {
+  const snapshot = em.getUnitOfWork().getOriginalEntityData(entity) ?? {};
+  return Object.keys(em.getComparator().diffEntities(metaOf(em, entity).className, snapshot, values));
+}
+
+/** The property that has this key of a snapshot. An embedded value has several. */
+export function rootOf(meta: Meta, key: string): string {
+  const parent = meta.properties[key]?.embedded?.[0];
+  return parent ? rootOf(meta, parent) : key;
+}
+
 /** The entity that this entity manager has for the same row. */
 export function twinIn(em: EntityManager, entity: Data): Data | undefined {
   return em.getUnitOfWork().tryGetById(entity.constructor.name, entity, schemaOf(entity)) ?? undefined;

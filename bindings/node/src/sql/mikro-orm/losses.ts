@@ -1,9 +1,14 @@
 // SPDX-License-Identifier: MIT
-/** Reports the unsaved changes that a rollback has lost, at the flush that would have written them. */
+/**
+ * MikroORM does not tell which elements the program has added to a collection or removed from it, so a rollback can
+ * lose those changes. The flush that would have written them reports that.
+ */
 import { HoldfastError } from '../../error';
-import type { Data, EntityManager, Subscriber } from './types';
+import { ownerOf } from './borrow';
+import * as entities from './entities';
+import type { Collection, Data, EntityManager, Property, Subscriber } from './types';
 
-/** The name of the collection whose changes each entity has lost. */
+/** The name of a collection whose changes each entity has lost. */
 const losses = new WeakMap<Data, string>();
 
 const REPORTER: Subscriber = {
@@ -15,13 +20,37 @@ const REPORTER: Subscriber = {
     if (names.length === 0) return;
     throw new HoldfastError(
       'HF_ETRANSACTION',
-      `a rollback has lost the unsaved changes of ${[...new Set(names)].join(' and ')}; call em.clear(), and change ` +
-        'a many-to-many collection inside the work, or flush before the call',
+      `a rollback has lost the unsaved changes of ${[...new Set(names)].join(' and ')}; flush before the call, or ` +
+        'make those changes inside its work',
     );
   },
 };
 
-export function reportLoss(owner: EntityManager, entity: Data, collection: string): void {
-  losses.set(entity, collection);
-  owner.getEventManager().registerSubscriber(REPORTER);
+/** Returns the function to call after a rollback. */
+export async function foreseeLosses(em: EntityManager): Promise<() => void> {
+  const atRisk = new Map<Data, string>();
+  for (const entity of [...em.getUnitOfWork().getIdentityMap()].filter((each) => entities.isStored(em, each))) {
+    for (const property of entities.metaOf(em, entity).props.filter(entities.isToMany)) {
+      const isDirty = (entity[property.name] as Collection | undefined)?.isDirty();
+      if (isDirty && (await hasUnknownChanges(em, entity, property))) atRisk.set(entity, property.name);
+    }
+  }
+  return () => {
+    for (const [entity, name] of atRisk) {
+      losses.set(entity, name);
+      (ownerOf(entity) ?? em).getEventManager().registerSubscriber(REPORTER);
+    }
+  };
+}
+
+/** The elements of a one-to-many collection have the change themselves, unless set() has removed them unseen. */
+async function hasUnknownChanges(em: EntityManager, entity: Data, { name, kind, mappedBy }: Property) {
+  const [elements, isLoaded] = [entities.elementsOf(entity, name), entities.loadedCollection(entity, name)];
+  if (kind === 'm:n') return isLoaded !== undefined || elements.some((each) => entities.isStored(em, each));
+  if (!isLoaded) return false;
+  const how = { populate: [name], schema: entities.schemaOf(entity), cache: false };
+  const copy = await em.fork({ keepTransactionContext: true }).findOne(entity.constructor.name, entity, how);
+  const known = new Set([...elements, ...em.getUnitOfWork().getOrphanRemoveStack()]);
+  const isKnown = (twin?: Data) => twin && (known.has(twin) || entities.unsavedOf(em, twin).includes(mappedBy ?? ''));
+  return copy !== null && !entities.elementsOf(copy, name).every((each) => isKnown(entities.twinIn(em, each)));
 }

@@ -89,8 +89,10 @@ function compare(em: EntityManager, fork: EntityManager, rows: Map<Data, Data>, 
   if (!row) throw conflict(meta, 'its row is gone; call em.clear() before the lock if the work does not need it');
   const snapshot = em.getUnitOfWork().getOriginalEntityData(entity) as Data;
   const present = em.getComparator().prepareEntity(copy);
-  const keys = differing(em, entity, present).filter((key) => key in row && (key in snapshot || present[key] !== null));
-  const changed = new Set(keys.map((key) => rootOf(meta, key)));
+  // The program may have set a value that it has never loaded, as on a reference.
+  const isRenewed = (key: string) => key in snapshot || (present[key] !== null && entity[key] === undefined);
+  const keys = entities.differing(em, entity, present).filter((key) => key in row && isRenewed(key));
+  const changed = new Set(keys.map((key) => entities.rootOf(meta, key)));
   const renewal = { entity, copy, row, present, changed };
   if (hasNewVersion(meta, entity, copy)) {
     if (!isNamed(entity)) throw conflict(meta, 'its row has a new version; to accept that, name it in refresh');
@@ -100,20 +102,10 @@ function compare(em: EntityManager, fork: EntityManager, rows: Map<Data, Data>, 
     const hasTwoSides = property.mappedBy ?? property.inversedBy;
     if (hasTwoSides && hasNewPartner(em, fork, renewal, property)) changed.add(property.name);
   }
-  const unsaved = changed.size > 0 ? unsavedOf(em, entity) : [];
-  const lost = unsaved.map((key) => rootOf(meta, key)).find((name) => changed.has(name));
+  const unsaved = changed.size > 0 ? entities.unsavedOf(em, entity) : [];
+  const lost = unsaved.map((key) => entities.rootOf(meta, key)).find((name) => changed.has(name));
   if (lost) throw conflict(meta, `both it and its row have a new ${lost}; make that change under the lock`);
   return renewal;
-}
-
-/** The properties in which the entity differs from its snapshot. */
-function unsavedOf(em: EntityManager, entity: Data): string[] {
-  return differing(em, entity, em.getComparator().prepareEntity(entity));
-}
-
-function differing(em: EntityManager, entity: Data, values: Data): string[] {
-  const snapshot = em.getUnitOfWork().getOriginalEntityData(entity) ?? {};
-  return Object.keys(em.getComparator().diffEntities(entities.metaOf(em, entity).className, snapshot, values));
 }
 
 /** MikroORM would change or delete the former partner of a one-to-one relation, so only a first one is no conflict. */
@@ -123,7 +115,7 @@ function hasNewPartner(em: EntityManager, fork: EntityManager, renewal: Renewal,
   const [known, inRow] = [entity, copy].map((each) => entities.targetOf(each[name]));
   if (known && inRow && entities.twinIn(fork, known) === inRow) return false;
   // The inverse side has no snapshot, so only the partners can show that the program has made the change.
-  const isUnsaved = (partner?: Data) => partner && mappedBy && unsavedOf(em, partner).includes(mappedBy);
+  const isUnsaved = (partner?: Data) => partner && mappedBy && entities.unsavedOf(em, partner).includes(mappedBy);
   const isRivals = inRow !== undefined && !isUnsaved(entities.twinIn(em, inRow));
   if (!known) return isRivals;
   const isNew = !entities.isStored(em, known);
@@ -144,11 +136,6 @@ function hasNewVersion({ versionProperty: name }: Meta, entity: Data, copy: Data
   return name !== undefined && entity[name] !== undefined && Number(entity[name]) !== Number(copy[name]);
 }
 
-function rootOf(meta: Meta, key: string): string {
-  const parent = meta.properties[key]?.embedded?.[0];
-  return parent ? rootOf(meta, parent) : key;
-}
-
 function conflict({ className }: Meta, finding: string): HoldfastError {
   return new HoldfastError('HF_ETRANSACTION', `an entity ${className} was loaded before the lock, and ${finding}`);
 }
@@ -156,7 +143,7 @@ function conflict({ className }: Meta, finding: string): HoldfastError {
 /** A relation that was loaded stays loaded, if it points to another row now. */
 async function apply(em: EntityManager, { entity, copy, row, present, changed }: Renewal): Promise<void> {
   const meta = entities.metaOf(em, entity);
-  const isDue = (key: string) => changed.has(rootOf(meta, key)) || meta.properties[key]?.formula;
+  const isDue = (key: string) => changed.has(entities.rootOf(meta, key)) || meta.properties[key]?.formula;
   const dueOf = (data: Data) => Object.fromEntries(Object.entries(data).filter(([key]) => isDue(key)));
   const due = meta.props.filter(({ name }) => changed.has(name));
   const loaded = due.filter(entities.isToOne).filter(({ name }) => {

@@ -24,7 +24,7 @@ export interface EntityManager {
   getUnitOfWork(useContext?: boolean): UnitOfWork;
   fork(options: { keepTransactionContext?: boolean; useContext?: boolean }): EntityManager;
   count(name: string, where: Data[], options: object): Promise<number>;
-  findOne(name: string, where: Data, options: object): Promise<unknown>;
+  findOne(name: string, where: Data, options: object): Promise<Data | null>;
   populate(entities: Data[], names: string[], options: object): Promise<unknown>;
   flush(): Promise<void>;
 }

@@ -481,6 +481,22 @@ for (const target of process.env.HF_QUICK ? targets.slice(0, 1) : targets) {
         assert.equal((await newRequest().findOneOrFail(User, id, { populate: ['card'] })).card?.id, card.id);
       });
 
+      test(`${name} saves the changes of a reference`, async () => {
+        const [em, id, other] = [newRequest(), await newWallet(), await newWallet()];
+        const entry = em.getReference(Entry, await addEntry(other));
+        (await (await find(em, id)).entries.load()).add(entry);
+        entry.paid = true;
+        await tryAgain(em);
+        assert.deepEqual((await row(id)).entries.map(({ paid }) => paid), [true]);
+      });
+
+      test(`${name} reports the lost replacement of a collection that was not loaded`, async () => {
+        const { em, id, wallet } = await earlierWallet();
+        await addEntry(id);
+        wallet.entries.set([em.create(Entry, { id: newName(), wallet })]);
+        await refused(tryAgain(em), 'HF_ETRANSACTION', /lost the unsaved changes of Wallet\.entries/);
+      });
+
       async function changeManyToMany(em: Em): Promise<void> {
         const group = em.create(Group, { wallets: [await find(em, await newWallet())] });
         await em.flush();
@@ -554,6 +570,7 @@ for (const target of process.env.HF_QUICK ? targets.slice(0, 1) : targets) {
 
     const FAILURES: Record<string, (tx: Em, wallet: Wallet) => Promise<unknown>> = {
       'loads and changes': (tx, { id }) => find(tx, id).then((found) => found.balance--),
+      'changes': (_tx, wallet) => Promise.resolve((wallet.balance = 0)),
       'deletes': (tx, wallet) => tx.remove(wallet).flush(),
     };
     for (const [name, work] of Object.entries(FAILURES)) {
