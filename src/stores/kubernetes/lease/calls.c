@@ -75,7 +75,7 @@ static hf__kube_request request_on(const char *lease_name, const char *method, h
 int hf__lease_get(hf__kube_client *client, const char *name, hf__record *record, hf__record_deadline deadline,
                   hf_error *err)
 {
-    char             lease_name[HF__LEASE_NAME_SIZE];
+    char             lease_name[HF__LEASE_NAME_SIZE] = "";
     hf__kube_request request = request_on(lease_name, "GET", deadline);
     hf__kube_reply   reply;
     int              status;
