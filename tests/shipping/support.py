@@ -59,8 +59,10 @@ class Image:
         qemu = shutil.which(f"qemu-{processor}")
         assert qemu
         libraries = subprocess.run(["ldd", qemu], capture_output=True, text=True).stdout
-        for file in [qemu, *re.findall(r"(/\S+) \(0x", libraries)]:
-            self.copy(Path(file), file)
+        self.copy(Path(qemu), qemu)
+        # Without its cache, the loader searches only the standard folders.
+        for name, file in re.findall(r"(?:(\S+) => )?(/\S+) \(0x", libraries):
+            self.copy(Path(file), f"/lib/{name}" if name else file)
         self.copy(static_command(), "/job")
         self.command.insert(0, qemu)
         self.job[0] = "/job"

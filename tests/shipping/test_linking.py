@@ -14,6 +14,8 @@ from support import BUILD, ROOT, conda, output, server
 
 HERE = Path(__file__).parent
 SELF_CONTAINED = BUILD / "self-contained"
+# Some linkers give the command an RPATH, which the loader prefers to LD_LIBRARY_PATH.
+REPLACEMENT = f"{SELF_CONTAINED}/libholdfast.so.0"
 
 
 def shared():
@@ -86,14 +88,14 @@ def test_the_self_contained_library_imports_only_libc_and_sqlite():
 
 
 def test_the_self_contained_library_replaces_the_usual_one(store):
-    replaced = ["env", f"LD_LIBRARY_PATH={SELF_CONTAINED}"]
-    assert f"{SELF_CONTAINED}/libholdfast.so.0" in output(*replaced, "ldd", BUILD / "cli/holdfast")
+    replaced = ["env", f"LD_PRELOAD={REPLACEMENT}"]
+    assert re.findall(r"/\S+/libholdfast\S+", output(*replaced, "ldd", BUILD / "cli/holdfast")) == [REPLACEMENT]
     run = ["run", "--store", store[1], "--server-timeout", "30s", "name", "--", "echo", "held"]
     assert output(*replaced, BUILD / "cli/holdfast", *run) == "held"
 
 
 def test_an_sqlite_that_is_too_old_is_named(tmp_path):
-    folders = f"{SELF_CONTAINED}:{conda('--no-deps', 'sqlite=3.26')}/lib"
+    env = {"LD_PRELOAD": REPLACEMENT, "LD_LIBRARY_PATH": f"{conda('--no-deps', 'sqlite=3.26')}/lib"}
     run = [BUILD / "cli/holdfast", "run", "--store", f"sqlite://{tmp_path}/locks.db", "name", "--", "true"]
-    done = subprocess.run(run, env={"LD_LIBRARY_PATH": folders}, capture_output=True, text=True, timeout=120)
+    done = subprocess.run(run, env=env, capture_output=True, text=True, timeout=120)
     assert "needs 3.35" in done.stderr
