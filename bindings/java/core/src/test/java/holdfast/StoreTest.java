@@ -6,6 +6,7 @@ import static holdfast.Support.NO_WAIT;
 import static holdfast.Support.assertCode;
 import static org.junit.jupiter.api.Assertions.*;
 
+import holdfast.internal.base.Platform;
 import holdfast.internal.bridge.Bridge;
 import java.io.IOException;
 import java.time.Duration;
@@ -162,7 +163,9 @@ class StoreTest {
         try {
             for (String zone : List.of("Pacific/Kiritimati", "Pacific/Pago_Pago", "GMT+14:00")) {
                 TimeZone.setDefault(TimeZone.getTimeZone(zone));
-                assertCode("HF_EINVALID", () -> store.once(zone, Grant::period, Option.every("day")));
+                if (!Platform.IS_WINDOWS) { // where Java cannot read the host's zone
+                    assertCode("HF_EINVALID", () -> store.once(zone, Grant::period, Option.every("day")));
+                }
                 store.once("hourly " + zone, Grant::period, Option.every("1h"));
                 String before = LocalDate.now().toString();
                 String label = store.once(zone, Grant::period, Option.every("day"), Option.jvmZone());
