@@ -142,10 +142,13 @@ public class Shop {
     }
 }
 """
-STARTERS = f"""<dependencies>
-  <dependency>
-    <groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter</artifactId><version>4.2.1</version>
-  </dependency>
+# As in any application of Spring Boot, its bill of materials chooses the version of Spring.
+STARTERS = f"""<dependencyManagement><dependencies><dependency>
+  <groupId>org.springframework.boot</groupId><artifactId>spring-boot-dependencies</artifactId><version>4.2.1</version>
+  <type>pom</type><scope>import</scope>
+</dependency></dependencies></dependencyManagement>
+<dependencies>
+  <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter</artifactId></dependency>
   <dependency>
     <groupId>{GROUP}</groupId><artifactId>holdfast-spring-boot-starter</artifactId>
     <version>{setting("version")}</version>
