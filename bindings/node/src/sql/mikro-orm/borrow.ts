@@ -9,6 +9,8 @@ import type { Data, EntityManager, UnitOfWork } from './types';
 
 const UNFILTERED = 'MikroORM has not applied a global filter to init(); use a RequestContext, or MikroORM 6 or 7';
 
+export type Owners = Map<Data, EntityManager>;
+
 interface Loan {
   owner: EntityManager;
   /** Transactions can be nested or run side by side. */
@@ -18,8 +20,8 @@ interface Loan {
 const loans = new WeakMap<Data, Loan>();
 
 /** Returns the function that gives the entities back. */
-export async function borrow(em: EntityManager): Promise<() => void> {
-  const borrowed = [...(await ownersIn(em))].filter(([, owner]) => owner.getUnitOfWork(false) !== em.getUnitOfWork());
+export function borrow(em: EntityManager, owners: Owners): () => void {
+  const borrowed = [...owners].filter(([, owner]) => owner.getUnitOfWork(false) !== em.getUnitOfWork());
   if (borrowed.length === 0) return () => {};
   const borrower = borrowerFor(em);
   const othersOf = (entity: Data) => loans.get(entity)?.borrowers.filter((each) => each !== borrower) ?? [];
@@ -47,10 +49,10 @@ function setLoan(entity: Data, loan: Loan): void {
 }
 
 /** The entity manager of a RequestContext cannot be asked, because it passes each query on to the transaction. */
-async function ownersIn(em: EntityManager): Promise<Map<Data, EntityManager>> {
+export async function ownersIn(em: EntityManager): Promise<Owners> {
   const request = em.config.get('context')(em.name);
   const ofRequest = new Set(request?.getUnitOfWork(false).getIdentityMap());
-  const owners = new Map<Data, EntityManager>();
+  const owners: Owners = new Map();
   for (const entity of [...em.getUnitOfWork().getIdentityMap()]) {
     if (!entities.isManaged(entity) || !entities.isStored(em, entity)) continue;
     const known = ownerOf(entity) ?? (ofRequest.has(entity) ? request : undefined);

@@ -1,26 +1,31 @@
 // SPDX-License-Identifier: MIT
 /** Takes the changes of failed work out of MikroORM's earlier entities. A rollback leaves them there. */
 import { hasMethod, isObject, type Checkpoint } from '../session';
-import { borrow, ownerOf } from './borrow';
+import { borrow, ownerOf, ownersIn } from './borrow';
 import * as entities from './entities';
 import { foreseeLosses } from './losses';
 import type { Collection, Data, EntityManager, Property } from './types';
 
-type Undo = () => void;
+export type Undo = () => void;
 
 export async function checkpoint(em: EntityManager): Promise<Checkpoint> {
+  const undo = await remember(em);
+  return { undo, release: borrow(em, await ownersIn(em)) };
+}
+
+/** The entities must be borrowed when the undo runs. */
+export async function remember(em: EntityManager): Promise<Undo> {
   const reportLosses = await foreseeLosses(em);
-  const release = await borrow(em);
   const unit = em.getUnitOfWork();
   const known = [...unit.getIdentityMap(), ...unit.getPersistStack()];
   const persisted = known.filter((entity) => !entities.isStored(em, entity));
-  const all = withNewRelatives(em, known);
+  const all = entities.withNewRelatives(em);
   const stored = all.filter((entity) => entities.isStored(em, entity));
   const unsaved = all.filter((entity) => !entities.isStored(em, entity));
-  const orphans = [...unit.getOrphanRemoveStack()];
+  const [orphans, removed] = [[...unit.getOrphanRemoveStack()], [...unit.getRemoveStack()]];
   const seen = new Set<unknown>(all);
   const undos = all.flatMap((entity) => undosOf(em, entity, seen));
-  const undo = () => {
+  return () => {
     reportLosses();
     // An entity that the work has deleted is no longer managed, and only a merge that cascades takes it back.
     for (const entity of stored) unit.merge(entity, entities.isManaged(entity) ? new Set([entity]) : undefined);
@@ -29,18 +34,9 @@ export async function checkpoint(em: EntityManager): Promise<Checkpoint> {
     for (const entity of unsaved) unit.unsetIdentity(entity); // a flush has made it count as stored
     for (const entity of stored) unit.merge(entity, new Set([entity]));
     for (const entity of persisted) unit.persist(entity);
+    for (const entity of removed) unit.getRemoveStack().add(entity);
     for (const orphan of orphans) (ownerOf(orphan)?.getUnitOfWork(false) ?? unit).scheduleOrphanRemoval(orphan);
   };
-  return { undo, release };
-}
-
-/** A flush also inserts the new entities to which it cascades. */
-function withNewRelatives(em: EntityManager, known: Data[]): Data[] {
-  const all = new Set(known);
-  for (const entity of all) {
-    for (const relative of entities.relativesOf(em, entity)) if (!entities.isStored(em, relative)) all.add(relative);
-  }
-  return [...all];
 }
 
 /** A flush replaces the snapshot, and a setter may change it, so that comes last. */
@@ -62,7 +58,7 @@ function ofReference(em: EntityManager, entity: Data, values: Map<string, Undo>)
   const key = em.getComparator().prepareEntity(entity);
   const earlier = entities.hasRow(em, entity) ? entities.unsavedOf(em, entity) : [];
   return () => {
-    if (entities.isInitialized(entity)) entities.hydrate(em, entity, { ...snapshot() });
+    if (entities.isInitialized(entity)) entities.revert(em, entity, snapshot());
     else if (!entities.hasRow(em, entity)) entities.restoreReference(em, entity, key); // the work has deleted it
     const unsaved = [...earlier, ...entities.unsavedOf(em, entity)];
     for (const name of unsaved) values.get(entities.rootOf(entities.metaOf(em, entity), name))?.();
@@ -100,8 +96,7 @@ function ofCollection(em: EntityManager, entity: Data, { name }: Property): Undo
     const present = loadedItems();
     const isSame = present?.length === items?.length && (items ?? []).every((item, i) => item === present?.[i]);
     if (isSame && !isDirty() && !wasDirty && !isNew) return;
-    entity[name] = undefined;
-    entities.hydrate(em, entity, { [name]: stored });
+    entities.resetCollection(em, entity, name, stored);
     if (added.length > 0) (entity[name] as Collection).add(added);
   };
 }

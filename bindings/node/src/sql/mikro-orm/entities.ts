@@ -95,7 +95,12 @@ export function elementsOf(entity: Data, name: string): Data[] {
   return (entity[name] as Collection | undefined)?.getItems(false) ?? [];
 }
 
-export function relativesOf(em: EntityManager, entity: Data): Data[] {
+export function dirtyCollectionsOf(em: EntityManager, entity: Data): Property[] {
+  const isDirty = ({ name }: Property) => (entity[name] as Collection | undefined)?.isDirty();
+  return metaOf(em, entity).props.filter(isToMany).filter(isDirty);
+}
+
+function relativesOf(em: EntityManager, entity: Data): Data[] {
   return metaOf(em, entity).props.flatMap((property) => {
     if (isToMany(property)) return elementsOf(entity, property.name);
     const target = isToOne(property) && targetOf(entity[property.name]);
@@ -103,11 +108,34 @@ export function relativesOf(em: EntityManager, entity: Data): Data[] {
   });
 }
 
+/** All that the entity manager knows. A flush also inserts the new entities to which it cascades. */
+export function withNewRelatives(em: EntityManager): Data[] {
+  const unit = em.getUnitOfWork();
+  const all = new Set([...unit.getIdentityMap(), ...unit.getPersistStack()]);
+  for (const entity of all) {
+    for (const relative of relativesOf(em, entity)) if (!isStored(em, relative)) all.add(relative);
+  }
+  return [...all];
+}
+
 /** Gives the entity these parts of its row, as a query does. */
 export function hydrate(em: EntityManager, entity: Data, parts: Data): void {
   const [isNew, convertsTypes] = [false, true];
   const how = [em.getEntityFactory(), 'full', isNew, convertsTypes, schemaOf(entity)];
   em.config.getHydrator(em.getMetadata()).hydrate(entity, metaOf(em, entity), parts, ...how);
+}
+
+/** Gives the entity the values of a snapshot. That has JSON as text, whereas a row has it parsed. */
+export function revert(em: EntityManager, entity: Data, snapshot: Data): void {
+  const isJson = (key: string) => /^jsonb?$/.test(metaOf(em, entity).properties[key]?.columnTypes?.[0] ?? '');
+  const parse = (key: string, value: unknown) => (typeof value === 'string' && isJson(key) ? JSON.parse(value) : value);
+  hydrate(em, entity, Object.fromEntries(Object.entries(snapshot).map(([key, value]) => [key, parse(key, value)])));
+}
+
+/** Without `stored`, the collection is not loaded. */
+export function resetCollection(em: EntityManager, entity: Data, name: string, stored?: Data[]): void {
+  entity[name] = undefined;
+  hydrate(em, entity, { [name]: stored });
 }
 
 /** Without a snapshot, a flush would insert the reference. */

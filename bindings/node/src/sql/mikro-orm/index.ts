@@ -4,6 +4,7 @@ import { librarySession } from '../libraries';
 import { hasMethod, isObject, type Session } from '../session';
 import { checkpoint } from './checkpoint';
 import { renew } from './renew';
+import { flush, leaveToCaller } from './rollback';
 import type { EntityManager } from './types';
 
 export function isEntityManager(object: object): object is EntityManager {
@@ -28,7 +29,10 @@ export function mikroOrmSession(em: object): Session | undefined {
     resultCache: em.config.get('resultCache').global ? "MikroORM's resultCache.global" : undefined,
     transactAnew: (body) => connection.transactional(body),
     renew: (refresh) => renew(em, refresh),
-    checkpoint: () => checkpoint(em),
-    flush: () => em.flush(),
+    checkpoint() {
+      leaveToCaller(em);
+      return checkpoint(em);
+    },
+    flush: () => flush(em),
   };
 }

@@ -6,7 +6,7 @@
 import { HoldfastError } from '../../error';
 import { ownerOf } from './borrow';
 import * as entities from './entities';
-import type { Collection, Data, EntityManager, Property, Subscriber } from './types';
+import type { Data, EntityManager, Property, Subscriber } from './types';
 
 /** The name of a collection whose changes each entity has lost. */
 const losses = new WeakMap<Data, string>();
@@ -20,8 +20,8 @@ const REPORTER: Subscriber = {
     if (names.length === 0) return;
     throw new HoldfastError(
       'HF_ETRANSACTION',
-      `a rollback has lost the unsaved changes of ${[...new Set(names)].join(' and ')}; flush before the call, or ` +
-        'make those changes inside its work',
+      `a rollback has lost the unsaved changes of ${[...new Set(names)].join(' and ')}; flush before the ` +
+        'transaction, or make those changes under the lock',
     );
   },
 };
@@ -30,9 +30,8 @@ const REPORTER: Subscriber = {
 export async function foreseeLosses(em: EntityManager): Promise<() => void> {
   const atRisk = new Map<Data, string>();
   for (const entity of [...em.getUnitOfWork().getIdentityMap()].filter((each) => entities.isStored(em, each))) {
-    for (const property of entities.metaOf(em, entity).props.filter(entities.isToMany)) {
-      const isDirty = (entity[property.name] as Collection | undefined)?.isDirty();
-      if (isDirty && (await hasUnknownChanges(em, entity, property))) atRisk.set(entity, property.name);
+    for (const property of entities.dirtyCollectionsOf(em, entity)) {
+      if (await hasUnknownChanges(em, entity, property)) atRisk.set(entity, property.name);
     }
   }
   return () => {

@@ -2,7 +2,8 @@
 /** Gives the entities from before a lock the values of their rows. It reads those into copies, in a fork. */
 import { HoldfastError } from '../../error';
 import * as entities from './entities';
-import type { Collection, Data, EntityManager, Meta, Property } from './types';
+import { flush } from './rollback';
+import type { Data, EntityManager, Meta, Property } from './types';
 
 /** The earlier entities of one class in one schema, for which one statement suffices. */
 interface Group {
@@ -37,7 +38,7 @@ export async function renew(em: EntityManager, refresh: readonly object[]): Prom
     for (const renewal of found) renewals.push(renewal);
   }
   for (const renewal of renewals) await apply(em, renewal);
-  await em.flush(); // the unsaved changes of collections must be in the rows with which they are compared
+  await flush(em); // the unsaved changes of collections must be in the rows with which they are compared
   const changed = new Set(renewals.filter(({ changed }) => changed.size > 0).map(({ entity }) => entity));
   for (const group of groups) {
     for (const property of group.meta.props.filter(entities.isToMany)) {
@@ -173,7 +174,7 @@ async function renewCollections(
   changed: Set<Data>,
   isNamed: IsNamed,
 ): Promise<void> {
-  const itemsOf = (owner: Data) => (owner[name] as Collection).getItems();
+  const itemsOf = (owner: Data) => entities.elementsOf(owner, name);
   const owners = members.filter((member) => {
     const collection = entities.loadedCollection(member, name);
     if (!collection?.isPartial?.()) return collection;
@@ -202,6 +203,6 @@ async function renewCollections(
 async function readElements(em: EntityManager, fork: EntityManager, owners: Data[], name: string, how: object) {
   const copies = owners.map((owner) => entities.twinIn(fork, owner) as Data);
   if (copies.length > 0) await fork.populate(copies, [name], { ...how, lookup: false });
-  const elementsOf = (copy: Data) => (copy[name] as Collection).getItems().map((each) => entities.twinIn(em, each));
+  const elementsOf = (copy: Data) => entities.elementsOf(copy, name).map((each) => entities.twinIn(em, each));
   return new Map(owners.map((owner, index) => [owner, elementsOf(copies[index] as Data)]));
 }

@@ -30,7 +30,9 @@ export interface EntityManager {
 }
 
 export interface Subscriber {
-  beforeFlush(event: { uow: UnitOfWork }): void;
+  beforeFlush(event: { em: EntityManager; uow: UnitOfWork }): void;
+  afterFlush?(event: { em: EntityManager }): void;
+  afterTransactionRollback?(event: { em: EntityManager; transaction: object }): void;
 }
 
 interface Connection {
@@ -45,7 +47,8 @@ export interface UnitOfWork {
   getOriginalEntityData(entity: Data): Data | undefined;
   tryGetById(name: string, entity: Data, schema?: string): Data | null | undefined;
   getPersistStack(): Iterable<Data>;
-  getOrphanRemoveStack(): Iterable<Data>;
+  getRemoveStack(): Set<Data>;
+  getOrphanRemoveStack(): Set<Data>;
   merge(entity: Data, visited?: Set<Data>): void;
   persist(entity: Data): void;
   scheduleOrphanRemoval(entity: Data): void;
@@ -77,6 +80,7 @@ export interface Property {
   /** For the inverse side of a relation, the property of the side that has the column. */
   mappedBy?: string;
   inversedBy?: string;
+  columnTypes?: string[];
   orderBy?: unknown;
   lazy?: boolean;
   formula?: unknown;

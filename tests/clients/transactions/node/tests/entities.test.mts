@@ -2,7 +2,8 @@
 /** Ordinary programs with an ORM's objects and caches. Each has FOR UPDATE as its control. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { EntitySchema, LockMode, MikroORM, RequestContext, type Collection, type Options } from '@mikro-orm/core';
+import { EntitySchema, LockMode, MikroORM, RequestContext, Utils } from '@mikro-orm/core';
+import type { Collection, Options } from '@mikro-orm/core';
 import type { SqlEntityManager as Em } from '@mikro-orm/postgresql';
 import { adapt, HoldfastError, installGuards, lockIn, onceIn, type Begin } from 'holdfast-locks';
 import { DataSource } from 'typeorm';
@@ -289,11 +290,120 @@ for (const target of process.env.HF_QUICK ? targets.slice(0, 1) : targets) {
       });
     }
 
+    /** Each changes something that is unsaved when the transaction begins, and returns a check that it is saved. */
+    const EARLIER_CHANGES: Record<string, (em: Em, wallet: Wallet) => Promise<() => Promise<boolean>>> = {
+      'a value'(_, wallet) {
+        wallet.note = 'changed';
+        return Promise.resolve(async () => (await row(wallet.id)).note === 'changed');
+      },
+      'a new entity'(em, wallet) {
+        const id = newName();
+        const groups = [em.create(Group, {}, { persist: false })];
+        em.create(Wallet, { id, balance: 0, untracked: 0, settings: wallet.settings, address: wallet.address, groups });
+        return Promise.resolve(async () => (await newRequest().count(Group, { wallets: id })) === 1);
+      },
+      async 'the removal of an orphan'(_, wallet) {
+        await addEntry(wallet.id);
+        (await wallet.entries.load()).removeAll();
+        return async () => (await row(wallet.id)).entries.length === 0;
+      },
+      async 'a removal'(em) {
+        const user = await em.findOneOrFail(User, await em.insert(User, { id: newName() }));
+        em.remove(user);
+        return async () => (await newRequest().count(User, user.id)) === 0;
+      },
+    };
+
+    function declareRollbacks(transact: (em: Em, body: (em: Em) => Promise<unknown>) => Promise<unknown>) {
+      const lock = (em: Em, work: (tx: Em) => unknown) => transact(em, (tx) => lockIn(tx, newName(), () => work(tx)));
+      const fail = (em: Em, work: (tx: Em) => unknown = () => {}) =>
+        assert.rejects(lock(em, (tx) => Promise.resolve(work(tx)).then(never)), /must not run/);
+      const sequels = {
+        'a flush': (em: Em) => em.flush(),
+        'a retry': (em: Em) => lock(em, () => {}).then(() => em.flush()),
+      };
+
+      for (const [name, change] of Object.entries(EARLIER_CHANGES)) {
+        for (const [sequel, goOn] of Object.entries(sequels)) {
+          test(`${sequel} saves ${name} from before the transaction`, async () => {
+            const { em, wallet } = await earlierWallet();
+            const isSaved = await change(em, wallet);
+            await fail(em);
+            assert.ok(await goOn(em).then(isSaved));
+          });
+        }
+      }
+
+      test('a flush reports the lost change of a many-to-many collection', async () => {
+        const { em, wallet } = await earlierWallet();
+        const group = em.create(Group, {});
+        await em.flush();
+        group.wallets.add(wallet);
+        await fail(em);
+        await refused(em.flush(), 'HF_ETRANSACTION', /lost the unsaved changes of .*Group\.wallets/);
+      });
+
+      test("no later flush deletes the failed work's orphan", async () => {
+        const { em, id, wallet } = await earlierWallet();
+        await addEntry(id).then(() => wallet.entries.load());
+        await fail(em, () => wallet.entries.removeAll());
+        await em.flush();
+        assert.equal((await row(id)).entries.length, 1);
+      });
+
+      test('a change that the work has flushed is gone, as without a lock', async () => {
+        const { em, id, wallet } = await earlierWallet();
+        wallet.note = 'paying';
+        await fail(em, (tx) => tx.flush());
+        await em.flush();
+        assert.equal((await row(id)).note, 'new');
+      });
+
+      const calls: Record<string, (tx: Em, id: string, work: () => unknown) => Promise<unknown>> = { lockIn, onceIn };
+      for (const [name, call] of Object.entries(calls)) {
+        for (const isEarlier of [true, false]) {
+          test(`retries of ${name} make each change once (earlier entity: ${isEarlier})`, () =>
+            RequestContext.create(newRequest(), async () => {
+              const [em, id] = [orm.em as Em, await newWallet()];
+              if (isEarlier) await find(em, id);
+              const work = async () => {
+                const wallet = await em.findOneOrFail(Wallet, id, { populate: ['entries'] });
+                wallet.balance -= 5;
+                wallet.note = 'paid';
+                wallet.settings.limits.push(2);
+                wallet.entries.add(em.create(Entry, { id: newName(), wallet }));
+              };
+              await assert.rejects(transact(em, () => call(em, id, () => work().then(never))), /must not run/);
+              await assert.rejects(transact(em, () => call(em, id, work).then(never)), /must not run/);
+              await transact(em, () => call(em, id, work));
+              await em.flush();
+              const { balance, note, settings, entries } = await row(id);
+              assert.deepEqual([balance, note, settings.limits, entries.length], [95, 'paid', [1, 2], 1]);
+            }));
+        }
+      }
+    }
+
+    test('after em.rollback(), an entity from the transaction can record the failure', async () => {
+      const [em, key] = [newRequest(), { region: 'north', id: newName() }];
+      await newRequest().insert(Bill, { ...key, amount: 100 });
+      await em.begin();
+      const empty = async () => Object.assign(await em.findOneOrFail(Bill, key), { amount: 0 });
+      const bill = await lockIn(em, key.id, empty);
+      await em.rollback();
+      bill.amount++;
+      await em.flush();
+      assert.equal((await newRequest().findOneOrFail(Bill, key)).amount, 101);
+    });
+
     for (const [way, transact] of Object.entries(TRANSACTIONS)) {
       for (const [name, lock] of Object.entries(LOCKS)) {
         const run: Run = (em, id, body) => transact(em, (tx) => body(tx, () => lock(tx, id)));
         describe(`${name} in ${way}`, () => declarePrograms(run));
       }
+
+      const isSilent = way === 'savepoint' && Utils.getORMVersion().startsWith('6.'); // it has no event for that
+      if (!isSilent) describe(`the rollback of ${way}`, () => declareRollbacks(transact));
 
       test(`${way}: a failed onceIn loses no later change`, async () => {
         const [em, id] = [newRequest(), await newWallet()];
@@ -580,7 +690,7 @@ for (const target of process.env.HF_QUICK ? targets.slice(0, 1) : targets) {
         const failing = (tx: Em) => work(tx, card.wallet as Wallet).then(never);
         await assert.rejects(CALLS.transaction(em, failing), /must not run/);
         await em.flush();
-        assert.equal((await row(id)).balance, 100);
+        assert.deepEqual(await row(id).then(({ balance, settings }) => [balance, settings]), [100, { limits: [1] }]);
         assert.equal((await newRequest().findOneOrFail(Card, card.id)).wallet?.id, id);
       });
     }
