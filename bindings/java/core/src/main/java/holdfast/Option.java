@@ -276,7 +276,7 @@ public final class Option {
     /**
      * Does the work once in each period. A call belongs to the period in which it begins. Give {@link #jvmZone} or
      * {@link #zone} too, because periods follow the host's time zone by default. A call with neither option fails with
-     * {@code HF_EINVALID} if the JVM's zone differs from the host's.
+     * {@code HF_EINVALID} if the JVM's zone differs from the host's. On Windows, Java cannot make that comparison.
      *
      * @param period a cron expression such as "0 3 * * 1-5", for a period from each scheduled time to the next; or
      *     "minute", "hour", "day", "week", "month", "quarter", "year", or a length such as "15m"
