@@ -45,7 +45,7 @@ function borrowerFor(em: EntityManager): UnitOfWork {
 function setLoan(entity: Data, loan: Loan): void {
   if (loan.borrowers.length > 0) loans.set(entity, loan);
   else loans.delete(entity);
-  (loan.borrowers.at(-1) ?? loan.owner.getUnitOfWork(false)).merge(entity, new Set([entity]));
+  entities.manage(loan.borrowers.at(-1) ?? loan.owner.getUnitOfWork(false), entity);
 }
 
 /** The entity manager of a RequestContext cannot be asked, because it passes each query on to the transaction. */

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 /** Reads and sets the parts of MikroORM's entities. */
 import { hasMethod } from '../session';
-import type { Collection, Data, EntityManager, Meta, Property, Wrapper } from './types';
+import type { Collection, Data, EntityManager, Meta, Property, Subscriber, UnitOfWork, Wrapper } from './types';
 
 /** What MikroORM's wrap() returns. This package cannot import that function. */
 function wrap(entity: Data): Wrapper {
@@ -29,9 +29,28 @@ export function reload(entity: Data, options: object): Promise<unknown> {
   return wrap(entity).init(options);
 }
 
+export function transactionOf(em: EntityManager): object {
+  return em.getTransactionContext() ?? {};
+}
+
+/** The global entity manager has another event manager than the transaction, which a fork shares. */
+export function subscribe(em: EntityManager, subscriber: Subscriber): void {
+  em.fork({}).getEventManager().registerSubscriber(subscriber);
+}
+
+/** Version 6 does not merge an entity whose deletion has been undone. */
+export function manage(unit: UnitOfWork, entity: Data): void {
+  unit.merge(entity, new Set([entity]));
+  if (!isManaged(entity) && unit.getOriginalEntityData(entity)) unit.persist(entity, new Set([entity]));
+}
+
+export function snapshotOf(em: EntityManager, entity: Data): Data | undefined {
+  return em.getUnitOfWork().getOriginalEntityData(entity);
+}
+
 /** A new entity has no row yet. */
 export function hasRow(em: EntityManager, entity: Data): boolean {
-  return em.getUnitOfWork().getOriginalEntityData(entity) !== undefined;
+  return snapshotOf(em, entity) !== undefined;
 }
 
 /** It is loaded, or is a reference. */
@@ -56,7 +75,7 @@ export function unsavedOf(em: EntityManager, entity: Data): string[] {
 }
 
 export function differing(em: EntityManager, entity: Data, values: Data): string[] {
-  const snapshot = em.getUnitOfWork().getOriginalEntityData(entity) ?? {};
+  const snapshot = snapshotOf(em, entity) ?? {};
   return Object.keys(em.getComparator().diffEntities(metaOf(em, entity).className, snapshot, values));
 }
 
@@ -128,8 +147,11 @@ export function hydrate(em: EntityManager, entity: Data, parts: Data): void {
 /** Gives the entity the values of a snapshot. That has JSON as text, whereas a row has it parsed. */
 export function revert(em: EntityManager, entity: Data, snapshot: Data): void {
   const isJson = (key: string) => /^jsonb?$/.test(metaOf(em, entity).properties[key]?.columnTypes?.[0] ?? '');
-  const parse = (key: string, value: unknown) => (typeof value === 'string' && isJson(key) ? JSON.parse(value) : value);
-  hydrate(em, entity, Object.fromEntries(Object.entries(snapshot).map(([key, value]) => [key, parse(key, value)])));
+  const copy = (key: string, value: unknown): unknown => {
+    if (value instanceof Date) return new Date(value);
+    return typeof value === 'string' && isJson(key) ? JSON.parse(value) : value;
+  };
+  hydrate(em, entity, Object.fromEntries(Object.entries(snapshot).map(([key, value]) => [key, copy(key, value)])));
 }
 
 /** Without `stored`, the collection is not loaded. */

@@ -88,7 +88,7 @@ function compare(em: EntityManager, fork: EntityManager, rows: Map<Data, Data>, 
   const [meta, copy] = [entities.metaOf(em, entity), entities.twinIn(fork, entity)];
   const row = copy && rows.get(copy);
   if (!row) throw conflict(meta, 'its row is gone; call em.clear() before the lock if the work does not need it');
-  const snapshot = em.getUnitOfWork().getOriginalEntityData(entity) as Data;
+  const snapshot = entities.snapshotOf(em, entity) as Data;
   const present = em.getComparator().prepareEntity(copy);
   // The program may have set a value that it has never loaded, as on a reference.
   const isRenewed = (key: string) => key in snapshot || (present[key] !== null && entity[key] === undefined);
@@ -157,7 +157,7 @@ async function apply(em: EntityManager, { entity, copy, row, present, changed }:
     else entity[name] = copy[name];
   }
   entities.hydrate(em, entity, dueOf(row));
-  Object.assign(em.getUnitOfWork().getOriginalEntityData(entity) as Data, dueOf(present));
+  Object.assign(entities.snapshotOf(em, entity) as Data, dueOf(present));
   const targets = loaded.map(({ name }) => entities.targetOf(entity[name]));
   for (const target of targets) if (target) await entities.load(em, target);
 }

@@ -5,6 +5,8 @@ import type { Transact } from '../session';
 /** An entity, a row, or the snapshot with which a flush compares an entity. */
 export type Data = Record<string, unknown>;
 
+export type Undo = () => void;
+
 export interface EntityManager {
   name: string;
   config: {
@@ -30,7 +32,7 @@ export interface EntityManager {
 }
 
 export interface Subscriber {
-  beforeFlush(event: { em: EntityManager; uow: UnitOfWork }): void;
+  beforeFlush?(event: { em: EntityManager; uow: UnitOfWork }): void;
   afterFlush?(event: { em: EntityManager }): void;
   afterTransactionRollback?(event: { em: EntityManager; transaction: object }): void;
 }
@@ -50,7 +52,7 @@ export interface UnitOfWork {
   getRemoveStack(): Set<Data>;
   getOrphanRemoveStack(): Set<Data>;
   merge(entity: Data, visited?: Set<Data>): void;
-  persist(entity: Data): void;
+  persist(entity: Data, visited?: Set<Data>): void;
   scheduleOrphanRemoval(entity: Data): void;
   unsetIdentity(entity: Data): void;
   clear(): void;

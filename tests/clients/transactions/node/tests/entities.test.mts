@@ -351,6 +351,14 @@ for (const target of process.env.HF_QUICK ? targets.slice(0, 1) : targets) {
         assert.equal((await row(id)).entries.length, 1);
       });
 
+      test('an entity that the failed work has deleted can be changed', async () => {
+        const { em, id, wallet } = await earlierWallet();
+        await fail(em, (tx) => tx.remove(wallet).flush());
+        wallet.note = 'failed';
+        await em.flush();
+        assert.equal((await row(id)).note, 'failed');
+      });
+
       test('a change that the work has flushed is gone, as without a lock', async () => {
         const { em, id, wallet } = await earlierWallet();
         wallet.note = 'paying';
@@ -619,6 +627,48 @@ for (const target of process.env.HF_QUICK ? targets.slice(0, 1) : targets) {
 
       test(`in a RequestContext, ${name} reports the lost changes of a many-to-many collection`, () =>
         RequestContext.create(newRequest(), () => changeManyToMany(orm.em as Em)));
+    }
+
+    /** Each runs the work twice, and flushes and rolls back the first try. */
+    const RETRIES: Record<string, (em: Em, work: (tx: Em) => unknown) => Promise<void>> = {
+      transaction: retried,
+      async onceIn(em, work) {
+        const once = (tx: Em) => onceIn(tx, newName(), async () => void (await work(tx)));
+        await assert.rejects(em.transactional((tx) => once(tx).then(never)), /must not run/);
+        await em.transactional(once);
+      },
+    };
+    for (const [name, retry] of Object.entries(RETRIES)) {
+      test(`a retry of ${name} inserts an entity that each try persists`, async () => {
+        const [em, id] = [newRequest(), await newWallet()];
+        const group = em.create(Group, { wallets: [await find(em, id)] }, { persist: false });
+        await retry(em, (tx) => tx.persist(group));
+        assert.equal(await newRequest().count(Group, { wallets: id }), 1);
+      });
+
+      const INCOMPLETE = {
+        'a reference': (em: Em, id: string) => Promise.resolve(em.getReference(Wallet, id)),
+        'a partly loaded entity': (em: Em, id: string) => em.findOneOrFail(Wallet, id, { fields: ['untracked'] }),
+      };
+      for (const [kind, get] of Object.entries(INCOMPLETE)) {
+        test(`a retry of ${name} changes ${kind} that the work loads`, async () => {
+          const [em, id] = [newRequest(), await newWallet()];
+          await get(em, id);
+          await retry(em, async (tx) => {
+            const wallet = await tx.findOneOrFail(Wallet, { id, balance: { $gt: 0 } });
+            Object.assign(wallet, { balance: wallet.balance - 5, note: 'paid' });
+          });
+          const { balance, note, settings } = await row(id);
+          assert.deepEqual([balance, note, settings], [95, 'paid', { limits: [1] }]);
+        });
+
+        test(`a retry of ${name} sets a value of ${kind} without loading it`, async () => {
+          const [em, id] = [newRequest(), await newWallet()];
+          const wallet = await get(em, id);
+          await retry(em, () => Object.assign(wallet, { note: 'paid' }));
+          assert.equal((await row(id)).note, 'paid');
+        });
+      }
     }
 
     test('a retry finds a collection as it was', async () => {
