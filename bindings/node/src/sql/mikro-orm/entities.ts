@@ -116,15 +116,13 @@ export function elementsOf(entity: Data, name: string): Data[] {
 
 export function dirtyCollectionsOf(em: EntityManager, entity: Data): Property[] {
   const isDirty = ({ name }: Property) => (entity[name] as Collection | undefined)?.isDirty();
-  return metaOf(em, entity).props.filter(isToMany).filter(isDirty);
+  return metaOf(em, entity).relations.filter(isToMany).filter(isDirty);
 }
 
 function relativesOf(em: EntityManager, entity: Data): Data[] {
-  return metaOf(em, entity).props.flatMap((property) => {
-    if (isToMany(property)) return elementsOf(entity, property.name);
-    const target = isToOne(property) && targetOf(entity[property.name]);
-    return target ? [target] : [];
-  });
+  return metaOf(em, entity).relations.flatMap<Data>((property) =>
+    isToMany(property) ? elementsOf(entity, property.name) : (targetOf(entity[property.name]) ?? []),
+  );
 }
 
 /** All that the entity manager knows. A flush also inserts the new entities to which it cascades. */
@@ -144,7 +142,7 @@ export function hydrate(em: EntityManager, entity: Data, parts: Data): void {
   em.config.getHydrator(em.getMetadata()).hydrate(entity, metaOf(em, entity), parts, ...how);
 }
 
-/** Gives the entity the values of a snapshot. That has JSON as text, whereas a row has it parsed. */
+/** Gives the entity the values of a snapshot. It has JSON as text, and must share no date with the entity. */
 export function revert(em: EntityManager, entity: Data, snapshot: Data): void {
   const isJson = (key: string) => /^jsonb?$/.test(metaOf(em, entity).properties[key]?.columnTypes?.[0] ?? '');
   const copy = (key: string, value: unknown): unknown => {

@@ -71,6 +71,7 @@ export interface Meta {
   primaryKeys: string[];
   versionProperty?: string;
   props: Property[];
+  relations: Property[];
   properties: Record<string, Property | undefined>;
 }
 
