@@ -11,7 +11,18 @@ export function undosOf(em: EntityManager, entity: Data, seen: Set<unknown>): Un
   const others = own.filter((property) => !entities.isToMany(property));
   const values = new Map(others.map((property) => [property.name, ofValue(entity, property, seen)]));
   if (!entities.isInitialized(entity)) return [ofReference(em, entity, values), ...collections];
-  return [...values.values(), ...collections, ofSnapshot(em, entity)];
+  return [...values.values(), ...collections, ofColumns(em, entity), ofSnapshot(em, entity)];
+}
+
+/** An edit inside a custom type's object, such as a Set, may show only in the value of its column. */
+function ofColumns(em: EntityManager, entity: Data): Undo {
+  const [comparator, meta] = [em.getComparator(), entities.metaOf(em, entity)];
+  const columns = comparator.prepareEntity(entity);
+  return () => {
+    const edits = comparator.diffEntities(meta.className, comparator.prepareEntity(entity), columns);
+    const isEdited = (key: string) => key in edits && meta.properties[key]?.kind === 'scalar';
+    entities.revert(em, entity, Object.fromEntries(Object.entries(columns).filter(([key]) => isEdited(key))));
+  };
 }
 
 /** MikroORM does not load a property twice, so one that has been loaded since must keep a value. */

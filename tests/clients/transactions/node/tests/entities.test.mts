@@ -2,7 +2,7 @@
 /** Ordinary programs with an ORM's objects and caches. Each has FOR UPDATE as its control. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { EntitySchema, LockMode, MikroORM, RequestContext, Utils } from '@mikro-orm/core';
+import { EntitySchema, LockMode, MikroORM, RequestContext, Type, Utils } from '@mikro-orm/core';
 import type { Collection, Options } from '@mikro-orm/core';
 import type { SqlEntityManager as Em } from '@mikro-orm/postgresql';
 import { adapt, HoldfastError, installGuards, lockIn, onceIn, type Begin } from 'holdfast-locks';
@@ -15,6 +15,7 @@ interface Wallet {
   balance: number;
   untracked: number;
   note: string | null;
+  tags?: Set<string>;
   settings: { limits: number[] };
   address: { city: string; zip: string };
   entries: Collection<Entry>;
@@ -51,6 +52,11 @@ interface Bill {
   version?: number;
 }
 
+class Tags extends Type<Set<string> | undefined, string | undefined> {
+  override convertToDatabaseValue = (tags?: Set<string>) => tags && [...tags].join();
+  override convertToJSValue = (text?: string) => (text ? new Set(text.split(',')) : undefined);
+}
+
 const Address = new EntitySchema<Wallet['address']>({
   name: 'Address',
   embeddable: true,
@@ -63,6 +69,7 @@ const Wallet: EntitySchema<Wallet> = new EntitySchema<Wallet>({
     balance: { type: 'number' },
     untracked: { type: 'number', ...{ trackChanges: false } }, // only version 6 has that option
     note: { type: 'string', nullable: true },
+    tags: { type: Tags, nullable: true },
     settings: { type: 'json' },
     address: { kind: 'embedded', entity: () => Address },
     entries: { kind: '1:m', entity: () => Entry, mappedBy: 'wallet', orphanRemoval: true },
@@ -118,7 +125,7 @@ const Bill = new EntitySchema<Bill>({
 
 const TABLES = [
   'wallet (id VARCHAR(64) PRIMARY KEY, balance INT, untracked INT, note TEXT, settings JSON, address_city TEXT, ' +
-    'address_zip TEXT)',
+    'address_zip TEXT, tags TEXT)',
   'entry (id VARCHAR(64) PRIMARY KEY, wallet_id VARCHAR(64), paid BOOLEAN DEFAULT FALSE)',
   'card (id VARCHAR(64) PRIMARY KEY, user_id VARCHAR(64), wallet_id VARCHAR(64))',
   'card_user (id VARCHAR(64) PRIMARY KEY)',
@@ -357,6 +364,15 @@ for (const target of process.env.HF_QUICK ? targets.slice(0, 1) : targets) {
         wallet.note = 'failed';
         await em.flush();
         assert.equal((await row(id)).note, 'failed');
+      });
+
+      test("no later flush writes the failed work's edit of a custom type", async () => {
+        const { em, id, wallet } = await earlierWallet();
+        wallet.tags = new Set(['old']);
+        await em.flush();
+        await fail(em, (tx) => wallet.tags?.add('new') && tx.flush());
+        await em.flush();
+        assert.deepEqual((await row(id)).tags, new Set(['old']));
       });
 
       test('a change that the work has flushed is gone, as without a lock', async () => {
