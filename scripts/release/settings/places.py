@@ -164,7 +164,7 @@ def edit_instructions(edits: Edits) -> None:
 def edit_pages(edits: Edits) -> None:
     if "-" not in edits.version and f"\n## {edits.version} " not in edits.read("CHANGELOG.md"):
         today = datetime.now(UTC).date()
-        edits.replace("CHANGELOG.md", r"^## Not yet released$", f"## {edits.version} ({today})")
+        edits.replace("CHANGELOG.md", r"^## Unreleased$", f"## {edits.version} ({today})")
     if site := edits.values["site"]:
         for language in ["go", "java", "node", "python"]:
             guide = f"[the guide for {language.title()}]({site}guide/{language}.html)"

@@ -47,7 +47,7 @@ class Tree:
 def copy(tmp_path_factory):
     copy = Tree(tmp_path_factory.mktemp("tree"))
     subprocess.run([ROOT / "scripts/release/copy-tree", copy.folder], check=True, timeout=600)
-    copy.run("""grep -qx '## Not yet released' CHANGELOG.md || sed -i '1a ## Not yet released' CHANGELOG.md
+    copy.run("""grep -qx '## Unreleased' CHANGELOG.md || sed -i '1a ## Unreleased' CHANGELOG.md
         git init -q; git config user.name test; git config user.email test@example.org
         git add -A; git commit -qm copy; git tag start""")
     return copy
@@ -110,7 +110,7 @@ def test_a_candidate_has_each_registrys_spelling(tree):
     tree.run(f"scripts/set-release --version {VERSION}-rc.2")
     assert f'version = "{VERSION}rc2"' in tree.read("bindings/python/pyproject.toml")
     assert tree.read("debian/changelog").startswith(f"holdfast ({VERSION}~rc.2)")
-    assert f"VERSION {VERSION} " in tree.read("CMakeLists.txt") and "## Not yet released" in tree.read("CHANGELOG.md")
+    assert f"VERSION {VERSION} " in tree.read("CMakeLists.txt") and "## Unreleased" in tree.read("CHANGELOG.md")
     tree.run(f"scripts/set-release --version {VERSION}")
     assert tree.attempt(f"git grep -lE '{VERSION}.?rc'").stdout == "debian/changelog\n"
 
