@@ -23,6 +23,11 @@ var refusalInText = regexp.MustCompile(`holdfast LK(\d+)`)
 // rolledBack matches what pgx and lib/pq say of the commit of a transaction that has failed.
 var rolledBack = regexp.MustCompile(`commit unexpectedly resulted in rollback|operation in a failed transaction`)
 
+const repeatHint = "; roll back and repeat the transaction"
+
+const lockFirstHint = ". If it has read before this lock, take all locks in the outer call, give that call Retries, " +
+	"or run the transaction at READ COMMITTED"
+
 const nameInUse = "; another transaction uses this name, and is slow or frozen"
 
 const takeOverHint = "; if that transaction is stuck, end it by hand, or let holdfast_take_over() end the silent " +
@@ -36,7 +41,8 @@ var refusals = []struct {
 	code, remedy string
 }{
 	{regexp.MustCompile(`^LK00[125]`), "HF_STALE", ""},
-	{conflict, "HF_RETRY", "; roll back and repeat the transaction"},
+	{regexp.MustCompile(`^(LK008|Error 1020\b)`), "HF_RETRY", repeatHint + lockFirstHint},
+	{conflict, "HF_RETRY", repeatHint},
 	{regexp.MustCompile(`^(55P03|Error 1205).*take-over`), "HF_BUSY", nameInUse},
 	{regexp.MustCompile(`^(55P03|Error 1205)`), "HF_BUSY", nameInUse + takeOverHint},
 	{regexp.MustCompile(`^LK01[017]`), "HF_ETRANSACTION", ""},

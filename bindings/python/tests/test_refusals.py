@@ -41,7 +41,7 @@ def code_and_advice(error):
         return "HF_ETRANSACTION", ""
     if refusals.is_timeout(error):
         return "HF_BUSY", take_over.advice(error)
-    return "HF_RETRY" if refusals.is_conflict(error) else None, ""
+    return "HF_RETRY" if refusals.is_conflict(error) else None, refusals.advice_on_snapshot(error).lower()
 
 
 def test_the_code_and_the_advice(vector):

@@ -70,6 +70,12 @@ static bool is_conflict(const hf__sql_error *error)
     return has_state(error, "40001") || has_state(error, "40P01") || is_mysql(error, MYSQL_ROW_CHANGED);
 }
 
+/* MySQL's routines have the same code for a rollback during a wait. */
+static bool may_be_old_snapshot(const hf__sql_error *error)
+{
+    return is_mysql(error, MYSQL_ROW_CHANGED) || (error->sqlstate[0] != '\0' && is_refusal(error, "LK008"));
+}
+
 static bool is_timeout(const hf__sql_error *error)
 {
     return has_state(error, "55P03") || is_mysql(error, MYSQL_LOCK_TIMEOUT) || is_sqlite(error, SQLITE_BUSY);
@@ -151,6 +157,16 @@ static int report_timeout(const hf__sql_error *error, hf_error *err)
     return HF_BUSY;
 }
 
+static int advise_lock_first(int status, hf_error *err)
+{
+    size_t len = strlen(err->text);
+
+    snprintf(err->text + len, sizeof err->text - len,
+             ". If it has read before this lock, take all locks in the outer call, give that call retries, or run the "
+             "transaction at READ COMMITTED");
+    return status;
+}
+
 int hf__sql_error_of_work(const hf__sql_error *error, hf_error *err)
 {
     if (is_conflict(error))
@@ -168,6 +184,8 @@ int hf__sql_error_of_own(const hf__sql_error *error, hf_error *err)
         return report(error, HF_STALE, "the guard has refused this holder", err);
     if (is_timeout(error))
         return report_timeout(error, err);
+    if (may_be_old_snapshot(error))
+        return advise_lock_first(report(error, HF_RETRY, "start the whole transaction over", err), err);
     if (is_missing(error))
         return report(error, HF_ETRANSACTION,
                       "the schema is missing or old; its owner must call hf_install_guards(), or apply the script of "
@@ -224,6 +242,8 @@ int hf__sql_error_of_lock(const hf__sql_error *error, const char *names, hf_erro
         shown.message[strcspn(shown.message, ";")] = '\0';
     if (is_timeout(error))
         return report_lock(&shown, HF_BUSY, names, "the wait for another transaction has timed out", err);
+    if (may_be_old_snapshot(error))
+        return advise_lock_first(report_lock(error, HF_RETRY, names, "start the whole transaction over", err), err);
     if (is_conflict(error))
         return report_lock(&shown, HF_RETRY, names, "after this conflict, start the whole transaction over", err);
     if (is_refusal(error, "LK004"))

@@ -11,6 +11,10 @@ interface ServerError {
 }
 
 const CONFLICT = /^(40001|40P01|1213|1020|LK008)$/;
+const REPEAT = 'roll back and repeat the transaction';
+const LOCK_FIRST =
+  'If it has read before this lock, take all locks in the outer call, give that call retries, or run the transaction ' +
+  'at READ COMMITTED';
 const NO_TRANSACTION = 'no transaction is open, or the work has ended it';
 const NAME_IN_USE = 'another transaction uses this name, and is slow or frozen';
 const TAKE_OVER =
@@ -19,7 +23,8 @@ const TAKE_OVER =
 
 const REFUSALS: [codes: RegExp, code: string, remedy?: string][] = [
   [/^LK00[125]$/, 'HF_STALE'],
-  [CONFLICT, 'HF_RETRY', 'roll back and repeat the transaction'],
+  [/^(1020|LK008)$/, 'HF_RETRY', `${REPEAT}. ${LOCK_FIRST}`],
+  [CONFLICT, 'HF_RETRY', REPEAT],
   [/^(55P03|1205)$/, 'HF_BUSY', `${NAME_IN_USE}; ${TAKE_OVER}`],
   [/^LK003$/, 'HF_EINVALID'],
   [/^(LK004|LK010|LK011|LK013|LK014|LK015|LK017)$/, 'HF_ETRANSACTION'],

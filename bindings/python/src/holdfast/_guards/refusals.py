@@ -22,6 +22,7 @@ from .._errors import (
 
 ROLLED_BACK = ((1213,), (1020,))  # MySQL's errors for a deadlock, and for an outdated snapshot
 TIMEOUTS_ROLL_BACK = "SELECT @@innodb_rollback_on_timeout"
+LOCK_FIRST = "take all locks in the outer call, give that call retries, or run the transaction at READ COMMITTED"
 _WRAPPERS_MAX = 16  # the causes of an exception may form a circle
 _CUT = "the connection to the database was cut before the commit, so the transaction is rolled back; repeat all of it"
 _CLOSED_IN_DRIVER = re.compile(r"connection .*(closed|released back to the pool)|^\(?0\b")  # 0 is PyMySQL's number
@@ -176,12 +177,18 @@ def raise_if_refusal(error: Exception, name: str, routine: str = "guard") -> Non
         ) from error
     if code:
         reason = text.partition(f"holdfast {code}: ")[2].partition("\n")[0]
-        raise _CLASSES.get(code, Error)(f"the {routine} of {name!r} says: {reason} ({code})") from error
+        advice = advice_on_snapshot(error)
+        raise _CLASSES.get(code, Error)(f"the {routine} of {name!r} says: {reason} ({code}){advice}") from error
     if _has_code(error, (), (1153,)):
         raise InvalidArgument(f"a statement of {name!r} is too long; raise the server's max_allowed_packet") from error
     if _has_code(error, (), (1449,)):
         raise TransactionError(f"{text}; create that account, and grant it rights on this database") from error
     raise_if_schema_error(error)
+
+
+def advice_on_snapshot(error: BaseException) -> str:
+    """Return a further sentence if MySQL may have refused an old snapshot. A rollback during a wait has LK008 too."""
+    return f". If the transaction has read before this lock, {LOCK_FIRST}" if _number(error) in (1020, 31008) else ""
 
 
 def _number(error: BaseException) -> int | None:

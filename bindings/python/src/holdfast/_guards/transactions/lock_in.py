@@ -14,6 +14,7 @@ from ..drivers.mysql import MySQLState
 from ..drivers.watches import CommitWatch, Watch
 from ..frameworks.lock_blocks import LockBlock
 from ..refusals import (
+    advice_on_snapshot,
     is_aborted,
     is_conflict,
     is_failed_proof,
@@ -277,6 +278,7 @@ class Locking:
             raise SerializationFailure(
                 f"this transaction conflicts with another one over {name!r} ({text_of(error).splitlines()[0]}); roll "
                 "back and retry it. To avoid that, commit after a login's queries, and then lock all names in one call"
+                + advice_on_snapshot(error)
             ) from error
         if is_timeout(error):
             one_of = "one of " if len(self._digests) > 1 else ""

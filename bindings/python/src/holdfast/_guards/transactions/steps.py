@@ -21,7 +21,9 @@ from ..drivers.driver_state import DriverState
 from ..drivers.mysql_keep_alive import KeepAlive
 from ..drivers.psycopg_pipelines import with_pipelines
 from ..refusals import (
+    LOCK_FIRST,
     TIMEOUTS_ROLL_BACK,
+    advice_on_snapshot,
     is_aborted,
     is_conflict,
     is_outdated,
@@ -411,7 +413,7 @@ class Flow:
         if is_outdated(error):
             raise SerializationFailure(
                 f"another transaction has used {self._name!r} since this one took its snapshot; retry the whole "
-                "transaction, and make this call before its first read or write"
+                f"transaction, and make this call before its first read or write. To avoid this, {LOCK_FIRST}"
             ) from error
         self._raise_if_conflict(error)
         if is_timeout(error):
@@ -421,11 +423,11 @@ class Flow:
 
     def _raise_if_conflict(self, error: BaseException) -> None:
         if is_conflict(error):
-            raise self._conflict() from error
+            raise self._conflict(advice_on_snapshot(error)) from error
 
-    def _conflict(self) -> SerializationFailure:
+    def _conflict(self, advice: str = "") -> SerializationFailure:
         return SerializationFailure(
-            f"the server has aborted this transaction in a conflict over {self._name!r}; roll back and retry it"
+            f"the server has aborted this transaction in a conflict over {self._name!r}; roll back and retry it{advice}"
         )
 
     async def _timeouts_roll_back(self) -> bool:

@@ -14,8 +14,7 @@ import java.util.regex.Pattern;
 public final class SqlErrors {
     public static final String REPEAT = "; roll back and repeat the transaction";
     public static final String LOCK_FIRST =
-            "; take all locks before the transaction's first read, as @TransactionLock or "
-                    + "@Locked on the method that begins it does, or run this one transaction at READ COMMITTED";
+            "take all locks in the outer call, give that call retries, or run the transaction at READ COMMITTED";
     private static final String NAME_IN_USE = "; another transaction uses this name, and is slow or frozen";
     private static final String TAKE_OVER =
             "; if that transaction is stuck, end it by hand, or let holdfast_take_over() end the silent holders of "
@@ -61,7 +60,7 @@ public final class SqlErrors {
 
     /** Translates the error of one of Holdfast's own statements. */
     public static HoldfastException translate(SQLException error) {
-        if (isConflict(error)) return HoldfastException.of("HF_RETRY", firstLine(error) + REPEAT, error);
+        if (isConflict(error)) return HoldfastException.of("HF_RETRY", firstLine(error) + remedyOf(error), error);
         String text = codeOf(error) + " " + error.getMessage();
         for (Refusal refusal : REFUSALS) {
             if (refusal.pattern().matcher(text).find()) {
@@ -70,6 +69,12 @@ public final class SqlErrors {
         }
         boolean isOutage = reportsLoss(error) || "08001".equals(error.getSQLState());
         return HoldfastException.of(isOutage ? "HF_EUNREACHABLE" : "HF_EREFUSED", error.getMessage(), error);
+    }
+
+    /** MySQL's routines have one number for an old snapshot and for a rollback during a wait. */
+    private static String remedyOf(SQLException conflict) {
+        boolean mayBeSnapshot = numberOf(conflict).matches("31008|1020");
+        return mayBeSnapshot ? REPEAT + ". If it has read before this lock, " + LOCK_FIRST : REPEAT;
     }
 
     /** Adds the likely reason if holdfast_end_work or its table is missing or denied, although the lock was taken. */
@@ -157,15 +162,11 @@ public final class SqlErrors {
         };
     }
 
-    /** Adds the remedy to a conflict that stems from an old snapshot. */
+    /** Adds the remedy to a conflict that stems from an old snapshot of PostgreSQL. Those of MySQL have it already. */
     public static HoldfastException explainSnapshot(HoldfastException.Retry conflict) {
-        if (!(conflict.getCause() instanceof SQLException cause) || !isOldSnapshot(cause)) return conflict;
-        String problem = ". The transaction's snapshot hides an earlier holder's commit";
+        if (!(conflict.getCause() instanceof SQLException cause)
+                || !numberOf(cause).equals("40001")) return conflict;
+        String problem = ". The transaction's snapshot hides an earlier holder's commit; ";
         return HoldfastException.of("HF_RETRY", conflict.getMessage() + problem + LOCK_FIRST, cause);
-    }
-
-    /** These are the guard's own refusal, MariaDB's and PostgreSQL's. A deadlock has other numbers. */
-    private static boolean isOldSnapshot(SQLException error) {
-        return numberOf(error).matches("31008|1020|40001");
     }
 }

@@ -53,7 +53,7 @@ public final class SpringRivals implements TransactionSynchronization {
     private void requireNone(Collection<String> names) {
         if (Collections.disjoint(names, busyNames) && !PlainReleases.hasAny(names, releasesAtBegin)) return;
         String text = "the lock " + names + " has had another holder during this transaction, whose snapshot may hide "
-                + "that holder's writes; repeat the transaction";
+                + "that holder's writes; repeat the transaction. To avoid this, ";
         throw HoldfastException.of("HF_RETRY", text + SqlErrors.LOCK_FIRST);
     }
 

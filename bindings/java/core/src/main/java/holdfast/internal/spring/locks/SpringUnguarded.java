@@ -34,7 +34,7 @@ public record SpringUnguarded(GrantState grant) implements TransactionSynchroniz
     static void requireNoSnapshot(GrantState grant) {
         if (!(Sessions.mayHaveRead() && OldSnapshot.isPossible()) && !OldSnapshot.existsOnMysql()) return;
         String text = "this transaction has used the database before the lock " + grant.names
-                + ", so its snapshot could hide an earlier holder's commit";
+                + ", so its snapshot could hide an earlier holder's commit; ";
         throw HoldfastException.of("HF_RETRY", text + SqlErrors.LOCK_FIRST);
     }
 }
