@@ -3,6 +3,7 @@ package holdfast;
 
 import holdfast.internal.guards.LockIn;
 import holdfast.internal.guards.OnceIn;
+import holdfast.internal.jdbc.Framework;
 import holdfast.internal.values.Encoding;
 import java.sql.Connection;
 import java.util.Arrays;
@@ -80,7 +81,7 @@ public final class Jdbc {
      *     with {@code HF_WOULD_DEADLOCK} if a transaction that Spring has suspended on this thread holds a name
      */
     public static void lockIn(Connection connection, Collection<String> names, Option... options) {
-        LockIn.of(names, Option.collect(options)).around(connection, null);
+        lockAndRun(connection, names, null, options);
     }
 
     /**
@@ -103,7 +104,18 @@ public final class Jdbc {
      */
     public static <T, E extends Exception> T lockIn(
             Connection connection, Collection<String> names, LockedWork<T, E> work, Option... options) throws E {
-        return LockIn.of(names, Option.collect(options)).around(connection, Objects.requireNonNull(work, "work")::run);
+        return lockAndRun(connection, names, Objects.requireNonNull(work, "work")::run, options);
+    }
+
+    private static <T, E extends Exception> T lockAndRun(
+            Connection connection, Collection<String> names, holdfast.internal.base.Work<T, E> work, Option[] options)
+            throws E {
+        try {
+            return LockIn.of(names, Option.collect(options)).around(connection, work);
+        } catch (HoldfastException.Retry e) {
+            Framework.CURRENT.noteRefusedLocks(connection, names);
+            throw e;
+        }
     }
 
     /**

@@ -8,6 +8,7 @@ import holdfast.internal.base.Libraries;
 import holdfast.internal.counts.Refusals;
 import holdfast.internal.locks.GrantState;
 import holdfast.internal.locks.StoreClient;
+import holdfast.internal.spring.locks.JoinedLocks;
 import holdfast.internal.spring.locks.SpringRivals;
 import holdfast.internal.spring.sessions.Sessions;
 import holdfast.internal.spring.thread.SpringConnections;
@@ -20,6 +21,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -86,7 +88,8 @@ public final class SpringGuards {
      * {@link Grant#guard}.
      *
      * @param store where the locks are kept
-     * @param names the mutexes to take. Those that an earlier join of this transaction has taken are not taken again
+     * @param names the mutexes to take. Those that an earlier join of this transaction, or the call that has begun it,
+     *     has taken are not taken again
      * @throws HoldfastException.Busy after 10 s, or at once if this thread holds a name in another way, such as
      *     {@link Store#asLock}. In that case guard the lock that it has, with {@code lock.grant().guard(connection)}
      * @throws HoldfastException.Retry if the transaction's snapshot may hide the writes of an earlier holder
@@ -120,15 +123,21 @@ public final class SpringGuards {
             // A rollback to a savepoint may have undone the earlier guard.
             if (missing.removeAll(joined.names())) joined.grant().guardDatabase(connection);
         }
+        JoinedLocks transaction = JoinedLocks.current();
+        missing.removeIf(name -> transaction.ownerHas(store, name));
         if (missing.isEmpty()) return;
         if (Libraries.HAS_HIBERNATE && !Libraries.HAS_RECENT_HIBERNATE) Sessions.requireKnown();
-        Runnable requireNoRival = SpringRivals.watch(store, missing, request);
+        Map<String, Object> noted = new HashMap<>(request);
+        Runnable requireNoRival = SpringRivals.watch(store, missing, noted);
         try {
-            GrantState grant = Refusals.during(store.tally, () -> store.acquire("mutex", missing, request));
+            GrantState grant = Refusals.during(store.tally, () -> store.acquire("mutex", missing, noted));
             store.holds().bind(grant);
             registerSynchronization(new Joined(missing, grant));
             requireNoRival.run();
             grant.guard(connection);
+        } catch (HoldfastException.Retry e) {
+            transaction.noteRefusedMutexes(store, missing, request);
+            throw e;
         } catch (InterruptedException e) {
             throw Cancellation.of("the wait for " + missing, e);
         }

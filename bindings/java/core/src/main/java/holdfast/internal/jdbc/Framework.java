@@ -4,6 +4,7 @@ package holdfast.internal.jdbc;
 import holdfast.internal.base.Libraries;
 import holdfast.internal.values.Refresh;
 import java.sql.Connection;
+import java.util.Collection;
 import java.util.function.BooleanSupplier;
 import javax.sql.DataSource;
 
@@ -40,6 +41,9 @@ public interface Framework {
     default Connection follow(Connection connection) {
         return null;
     }
+
+    /** Notes that the connection's transaction has met a conflict over these transaction locks. */
+    default void noteRefusedLocks(Connection connection, Collection<String> names) {}
 
     /** Refuses a call that must begin a transaction of its own. */
     default void requireNoTransaction(String call) {}

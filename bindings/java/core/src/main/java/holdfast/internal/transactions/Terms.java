@@ -14,6 +14,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -34,6 +35,8 @@ public final class Terms {
 
     private final Map<String, Object> options;
     private final Set<String> joinedNames = new HashSet<>();
+    /** The transaction locks that the work of an earlier attempt was refused. */
+    private final Set<String> refusedLocks = new HashSet<>();
     /** The end of all waits, which the time of the work postpones. It is null without a limit. */
     private Deadline limit;
 
@@ -127,8 +130,21 @@ public final class Terms {
 
     /** Returns the request for the transaction locks of one attempt, or null if the call has none. */
     LockIn newLockIn(Tally tally) {
-        String[] locked = (String[]) options.get(Options.LOCK_IN);
-        return locked == null ? null : new LockIn(List.of(locked), databaseWait(), null, tally, refresh());
+        String[] own = (String[]) options.get(Options.LOCK_IN);
+        if (own == null && refusedLocks.isEmpty()) return null;
+        Set<String> all = new LinkedHashSet<>(own == null ? List.of() : List.of(own));
+        all.addAll(refusedLocks);
+        return new LockIn(all, databaseWait(), null, tally, refresh());
+    }
+
+    /**
+     * Lets a retry take these transaction locks before its work, where no snapshot can hide their holders. It leaves
+     * out the names that it has from the store, whose guards such a lock would make stale.
+     */
+    public void noteRefusedLocks(Collection<String> refused) {
+        if (!mayRetry || !isGuarded()) return;
+        refusedLocks.addAll(refused);
+        refusedLocks.removeAll(namesToTake());
     }
 
     /** Returns the names that the next attempt takes before it begins. */
@@ -147,6 +163,7 @@ public final class Terms {
                 .allMatch(name -> name.equals("wait") || Objects.equals(options.get(name), request.get(name)));
         if (!mayRetry || !agrees || names.size() + joinedNames.size() + joined.size() > Names.COUNT_MAX) return false;
         joinedNames.addAll(joined);
+        refusedLocks.removeAll(joined);
         if (options.get("wait") instanceof Long own && request.get("wait") instanceof Long inner && inner > own) {
             options.put("wait", inner);
             postponeLimit(inner - own);

@@ -4,8 +4,10 @@ package holdfast.internal.spring.locks;
 import holdfast.HoldfastException;
 import holdfast.internal.base.Deadline;
 import holdfast.internal.jdbc.SqlErrors;
+import holdfast.internal.jdbc.Wrappers;
 import holdfast.internal.locks.GrantState;
 import holdfast.internal.locks.NamedLock;
+import holdfast.internal.locks.StoreClient;
 import holdfast.internal.spring.sessions.Sessions;
 import holdfast.internal.spring.thread.SpringConnections;
 import holdfast.internal.spring.thread.SpringThread;
@@ -29,6 +31,8 @@ public final class JoinedLocks implements TransactionSynchronization {
     /** Null unless a call of {@code Transactions} has begun the transaction. */
     private Locks owner;
 
+    private Connection ownersConnection;
+
     private boolean isEnding;
 
     /** What the latest failed attempt to lock has thrown, or null. */
@@ -46,6 +50,7 @@ public final class JoinedLocks implements TransactionSynchronization {
 
     public void ownBy(Locks locks, Connection connection) {
         owner = locks;
+        ownersConnection = connection;
         locks.acquired().forEach(grant -> grant.endsWithTransaction = true);
         for (GrantState grant : locks.grants) {
             grant.guards.incrementAndGet();
@@ -70,6 +75,24 @@ public final class JoinedLocks implements TransactionSynchronization {
     /** Returns whether a retry of the transaction will take these names before it begins. */
     boolean noteJoin(Collection<String> names, Map<String, Object> request) {
         return owner != null && owner.terms.noteJoin(names, request);
+    }
+
+    /** Tells whether the transaction's call has taken this name in this store before it began. */
+    public boolean ownerHas(StoreClient store, String name) {
+        GrantState grant = ownersGrant(name);
+        return grant != null && store.holds().grants().anyMatch(grant::equals);
+    }
+
+    /**
+     * Lets a retry take these mutexes together with its own. A call without a lock in this store must not take them
+     * first: it would wait for its transaction locks while their holder waits for the mutexes.
+     */
+    public void noteRefusedMutexes(StoreClient store, Collection<String> names, Map<String, Object> request) {
+        if (owner != null && store.holds().grants().anyMatch(owner.grants::contains)) noteJoin(names, request);
+    }
+
+    public void noteRefusedLocks(Connection connection, Collection<String> names) {
+        if (owner != null && Wrappers.isSame(ownersConnection, connection)) owner.terms.noteRefusedLocks(names);
     }
 
     void noteFailure(RuntimeException error) {

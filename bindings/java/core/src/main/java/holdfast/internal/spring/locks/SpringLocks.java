@@ -331,8 +331,18 @@ public final class SpringLocks implements LockHooks {
                 lock.grant().lateWrites = LateWrites.watch();
         } catch (RuntimeException e) {
             if (e instanceof HoldfastException.Busy && SpringThread.hasTransaction()) checkPool(lock.name());
-            if (SpringThread.canObserveEnd()) JoinedLocks.current().lockFailure = e;
+            if (SpringThread.canObserveEnd()) noteFailure(lock, options, e);
             throw e;
+        }
+    }
+
+    /** A retry would wait for the lock, so it does not take one that the work has only tried. */
+    private void noteFailure(NamedLock lock, Map<String, Object> options, RuntimeException failure) {
+        JoinedLocks transaction = JoinedLocks.current();
+        transaction.lockFailure = failure;
+        boolean mayWait = !Long.valueOf(0).equals(options.get("wait"));
+        if (failure instanceof HoldfastException.Retry && lock.mode() == Mode.MUTEX && mayWait) {
+            transaction.noteRefusedMutexes(store, List.of(lock.name()), options);
         }
     }
 

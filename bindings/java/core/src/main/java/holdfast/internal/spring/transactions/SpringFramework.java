@@ -5,6 +5,7 @@ import holdfast.HoldfastException;
 import holdfast.internal.base.Libraries;
 import holdfast.internal.guards.LockedRows;
 import holdfast.internal.jdbc.Framework;
+import holdfast.internal.spring.locks.JoinedLocks;
 import holdfast.internal.spring.sessions.Sessions;
 import holdfast.internal.spring.thread.Routers;
 import holdfast.internal.spring.thread.SpringConnections;
@@ -12,6 +13,7 @@ import holdfast.internal.spring.thread.SpringSeata;
 import holdfast.internal.spring.thread.SpringThread;
 import holdfast.internal.values.Refresh;
 import java.sql.Connection;
+import java.util.Collection;
 import javax.sql.DataSource;
 
 /** Answers the general classes in a program that has spring-tx. It asks the other libraries that the program has. */
@@ -30,6 +32,11 @@ public final class SpringFramework implements Framework {
     public Connection follow(Connection connection) {
         LockedRows rows = Libraries.HAS_SPRING_JDBC ? SpringRows.of(connection) : null;
         return rows == null ? null : rows.database.connection;
+    }
+
+    @Override
+    public void noteRefusedLocks(Connection connection, Collection<String> names) {
+        if (SpringThread.canObserveEnd()) JoinedLocks.current().noteRefusedLocks(connection, names);
     }
 
     @Override
