@@ -44,9 +44,9 @@ import java.lang.annotation.Target;
  * <p>Without {@code REQUIRES_NEW}, a call inside a transaction joins it, and keeps its lock until that transaction
  * ends. If it has another lock already, a wait that ends fails with {@link holdfast.HoldfastException.Retry}, for the
  * outer method's {@link #retries}. At MySQL's default level, so does a call whose lock has had another holder since the
- * transaction began. The starter avoids that level if the outer method has a lock too, and its code shows the call. A
- * transaction that has completed, as in a listener after the commit, counts as absent. An interrupt ends the wait with
- * {@code HF_CANCELLED}, and the thread stays interrupted.
+ * transaction's first read. To avoid that, give the outer method all keys, {@link #retries}, or an isolation level of
+ * your choice. A transaction that has completed, as in a listener after the commit, counts as absent. An interrupt ends
+ * the wait with {@code HF_CANCELLED}, and the thread stays interrupted.
  *
  * <p>The application does not start if the annotation cannot take effect, as on a method that is private, static or
  * final, or that returns a future. Nor does it start if the bean calls the method itself, because that call would miss
@@ -139,7 +139,9 @@ public @interface Locked {
      * <p>The retry takes the method's own locks and the inner locks that it has met together, before its transaction
      * begins. If one of them then stays busy, the call throws {@link holdfast.HoldfastException.Busy}. The locks are
      * taken together only if both annotations agree in {@link #lease}, {@link #minHold} and {@link #fair}, the inner
-     * one allows a wait, and the outer method has no {@link Once#maxHold}.
+     * one allows a wait, and the outer method has no {@link Once#maxHold}. The retry also begins with any
+     * transaction lock, and any lock of {@code Store.asLock} or {@code SpringGuards.join}, that was refused with
+     * {@link holdfast.HoldfastException.Retry}.
      *
      * @return the number of repeats
      */

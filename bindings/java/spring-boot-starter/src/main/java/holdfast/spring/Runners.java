@@ -9,7 +9,6 @@ import holdfast.internal.values.Options;
 import java.lang.reflect.Method;
 import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.Type;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Supplier;
 import org.apache.commons.logging.Log;
@@ -18,7 +17,6 @@ import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.core.GenericTypeResolver;
 import org.springframework.core.ResolvableType;
 import org.springframework.transaction.PlatformTransactionManager;
-import org.springframework.transaction.TransactionDefinition;
 import org.springframework.util.Assert;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.function.SingletonSupplier;
@@ -33,7 +31,6 @@ final class Runners {
 
     private final SpringLocks locks;
     private final Databases databases;
-    private final ListableBeanFactory beans;
     private final boolean hasGuards;
     private final OuterTransactions outer;
     private final SingletonSupplier<ResultJson> json;
@@ -45,7 +42,6 @@ final class Runners {
             Switches switches,
             OuterTransactions outer,
             ListableBeanFactory beans) {
-        this.beans = beans;
         this.store = store;
         this.owner = owner;
         locks = SpringLocks.install(Bridge.clientOf(store));
@@ -66,7 +62,7 @@ final class Runners {
         ResultForm<?> form = type == null ? null : ResultForm.of(type, settings.returnsCopy(), json);
         String problem = type == null ? null : findUnreadable(settings.method, ResolvableType.forType(type));
         if (problem != null) throw new IllegalStateException(problem);
-        Runner alone = withForm(settings, targetClass, form, advice);
+        Runner alone = withForm(settings, form, advice);
         boolean requiresNew = advice != null && advice.requiresNew();
         // In a test on H2, the store in memory stands in for the database's locks.
         if (settings.hasTransactionLock() && alone instanceof GuardedRunner) {
@@ -82,19 +78,14 @@ final class Runners {
                 manager, Databases.dataSourceOf(manager), databases.transactionsOf(manager), outer, inMemory);
     }
 
-    private Runner withForm(Settings settings, Class<?> targetClass, ResultForm<?> form, TransactionAdvice advice) {
+    private Runner withForm(Settings settings, ResultForm<?> form, TransactionAdvice advice) {
         if (advice == null) return new PlainRunner(store, locks, settings, form);
         PlatformTransactionManager manager = advice.manager();
         if (databases.isInMemory(manager)) {
             LOG.info(Methods.nameOf(settings.method) + " runs without a guard, since H2 and the store are in memory");
             return new InMemoryRunner(store, locks, settings, form, manager, advice.attribute());
         }
-        List<Option> options = new ArrayList<>();
-        if (!hasGuards) options.add(Bridge.option(Options.UNGUARDED, true));
-        boolean hasLevel = advice.attribute().getIsolationLevel() != TransactionDefinition.ISOLATION_DEFAULT;
-        if (!hasLevel && Nesting.wantsReadCommitted(settings.method, targetClass, beans)) {
-            options.add(Bridge.option(Options.LOCKS_AGAIN, true));
-        }
+        List<Option> options = hasGuards ? List.of() : List.of(Bridge.option(Options.UNGUARDED, true));
         Supplier<SpringLocks> ofStore = () -> owner == null || owner.isRequired() ? locks : null;
         return new GuardedRunner(databases.transactionsOf(manager), settings, form, advice, options, ofStore);
     }

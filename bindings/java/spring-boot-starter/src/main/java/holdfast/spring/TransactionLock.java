@@ -20,9 +20,10 @@ import java.lang.annotation.Target;
  *
  * <p><b>Inside a transaction,</b> the call joins it, and waits on its connection. At MySQL's default level, it
  * fails with {@link holdfast.HoldfastException.Retry} if another holder has committed since that transaction's first
- * read, so lock first, or give that one transaction {@code isolation = READ_COMMITTED}. <b>Otherwise</b> the call
- * begins a transaction, and locks first. At most two such calls for a name occupy a connection, and the others wait
- * inside the process. Under the lock, MyBatis and Hibernate see the commits of all earlier holders.
+ * read. To avoid that, give the outer method all keys, {@link #retries}, or {@code isolation = READ_COMMITTED}.
+ * <b>Otherwise</b> the call begins a transaction, and locks first. At most two such calls for a name occupy a
+ * connection, and the others wait inside the process. Under the lock, MyBatis and Hibernate see the commits of all
+ * earlier holders.
  *
  * <p>{@code @Transactional} chooses the manager, the isolation level, the timeout and the rollback rules. It must not
  * be {@code readOnly}, and its propagation must be {@code REQUIRED} or {@code REQUIRES_NEW}. Without it, the method has
@@ -70,6 +71,8 @@ public @interface TransactionLock {
     /**
      * How often a call that has begun the transaction starts over after {@link holdfast.HoldfastException.Retry}, as
      * after a deadlock. The method runs again with the same arguments. A call that joins leaves that to its caller.
+     * If an inner transaction lock was refused, the retry takes it together with the method's own locks. So allow one
+     * retry for each inner lock.
      *
      * @return the number of repeats
      */

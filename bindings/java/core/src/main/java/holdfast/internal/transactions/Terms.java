@@ -56,13 +56,7 @@ public final class Terms {
     private void checkOption(String name) {
         String option = "the option " + (name.equals(Options.REQUEST) ? "request" : name);
         switch (name) {
-            case "wait",
-                    "retries",
-                    Options.CALLED,
-                    Options.LOCK_IN,
-                    Options.UNGUARDED,
-                    Options.REFRESH,
-                    Options.LOCKS_AGAIN -> {}
+            case "wait", "retries", Options.CALLED, Options.LOCK_IN, Options.UNGUARDED, Options.REFRESH -> {}
             case Options.REQUEST, "keep", "every" -> require(mark != null, option + " needs a key; call once()");
             case "zone", "offset", "period", "tries" -> require(isPeriodic(), option + " needs the option every");
             default -> {
@@ -82,10 +76,6 @@ public final class Terms {
 
     public boolean isGuarded() {
         return !options.containsKey(Options.UNGUARDED);
-    }
-
-    public boolean locksAgain() {
-        return options.containsKey(Options.LOCKS_AGAIN);
     }
 
     boolean needsStore() {
@@ -182,7 +172,7 @@ public final class Terms {
     Map<String, Object> ofJob() {
         Map<String, Object> request = withRestOfWait();
         if (mark.keep() > Mark.STORE_KEEP_MAX) request.put("keep", Mark.STORE_KEEP_MAX);
-        request.keySet().removeAll(Set.of("retries", Options.LOCK_IN, Options.REFRESH, Options.LOCKS_AGAIN));
+        request.keySet().removeAll(Set.of("retries", Options.LOCK_IN, Options.REFRESH));
         return request;
     }
 

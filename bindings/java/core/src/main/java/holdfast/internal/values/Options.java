@@ -25,9 +25,6 @@ public final class Options {
     /** The member with which a call of {@code Transactions} that has no key sends no guard. */
     public static final String UNGUARDED = "unguarded";
 
-    /** The member with which a call of {@code SpringTransactions} on MySQL runs at READ COMMITTED. */
-    public static final String LOCKS_AGAIN = "locksAgain";
-
     /** The member with the SHA-256 of a payload, in hexadecimal. */
     public static final String REQUEST = "request_sha256";
 

@@ -3,15 +3,13 @@ package holdfast.internal.spring.locks;
 
 import holdfast.HoldfastException;
 import holdfast.internal.jdbc.Database;
+import holdfast.internal.jdbc.MysqlStatus;
 import holdfast.internal.jdbc.Shards;
-import holdfast.internal.jdbc.SqlErrors;
-import holdfast.internal.jdbc.Wrappers;
 import holdfast.internal.jdbc.WriteWatch;
 import holdfast.internal.locks.GrantState;
 import holdfast.internal.spring.sessions.Sessions;
 import holdfast.internal.spring.thread.SpringThread;
 import java.sql.Connection;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
@@ -23,7 +21,6 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
  * have no guard that would notice one. So while it lasts, nothing may be written under that lock.
  */
 public record OldSnapshot(GrantState grant) implements TransactionSynchronization {
-    private static final String IN_PROGRESS = "1568";
     private static final String HAS_USED_TABLE = "SELECT COUNT(*) FROM pg_locks WHERE pid = pg_backend_pid() "
             + "AND locktype = 'relation' AND relation <> 'pg_locks'::regclass";
 
@@ -39,25 +36,6 @@ public record OldSnapshot(GrantState grant) implements TransactionSynchronizatio
     static boolean existsOnMysql() {
         return anyConnection(OldSnapshot::hasReadOnMysql);
     }
-
-    /**
-     * Lets a new transaction of MySQL run at READ COMMITTED in place of REPEATABLE READ, so that it can lock again
-     * after a read. The session keeps its level. A binary log of statements allows no lower one.
-     */
-    public static void prevent(Connection connection) {
-        if (!isAtMysqlsDefault(connection) || Shards.wraps(connection)) return;
-        Database database = new Database(connection);
-        try {
-            if ("1".equals(database.send("SELECT @@log_bin AND @@binlog_format = 'STATEMENT' AS v"))) return;
-            database.send("SET TRANSACTION ISOLATION LEVEL READ COMMITTED");
-        } catch (HoldfastException e) {
-            return; // the pool has begun the transaction, or a proxy refuses the statement
-        }
-        TransactionSynchronizationManager.registerSynchronization(new Prevented(connection));
-        database.send("START TRANSACTION"); // a driver sends no rollback before this, and the level would stay
-    }
-
-    private record Prevented(Connection connection) implements TransactionSynchronization {}
 
     /** Call it after this place has committed under the transaction's lock. Later writes may rest on older values. */
     static void forbidFurtherWrites(String place) {
@@ -75,9 +53,7 @@ public record OldSnapshot(GrantState grant) implements TransactionSynchronizatio
     }
 
     private static boolean anyConnection(Predicate<Connection> test) {
-        List<Connection> connections = new ArrayList<>(SpringThread.connections());
-        SpringThread.find(Prevented.class)
-                .ifPresent(found -> connections.removeIf(each -> Wrappers.isSame(each, found.connection)));
+        List<Connection> connections = SpringThread.connections();
         AtomicBoolean isFound = new AtomicBoolean();
         SpringThread.keepingRoutes(() -> isFound.set(connections.stream().anyMatch(test)));
         return isFound.get();
@@ -88,16 +64,9 @@ public record OldSnapshot(GrantState grant) implements TransactionSynchronizatio
         return Shards.wraps(connection) || !"0".equals(new Database(connection).send(HAS_USED_TABLE));
     }
 
-    /** MySQL refuses to set even the same level once a table was used. ShardingSphere does not pass that on. */
+    /** Any use of a table counts, since the server does not tell whether that has opened the snapshot. */
     private static boolean hasReadOnMysql(Connection connection) {
-        if (!isAtMysqlsDefault(connection)) return false;
-        if (Shards.wraps(connection)) return true;
-        try {
-            new Database(connection).send("SET TRANSACTION ISOLATION LEVEL REPEATABLE READ");
-            return false;
-        } catch (HoldfastException e) {
-            return SqlErrors.isRefusal(e, IN_PROGRESS); // a proxy may refuse the statement as such
-        }
+        return isAtMysqlsDefault(connection) && MysqlStatus.mayHaveBegun(connection);
     }
 
     private static boolean isAtMysqlsDefault(Connection connection) {

@@ -9,7 +9,6 @@ import holdfast.internal.guards.OwnedScope;
 import holdfast.internal.jdbc.SqlErrors;
 import holdfast.internal.locks.GrantState;
 import holdfast.internal.spring.locks.JoinedLocks;
-import holdfast.internal.spring.locks.OldSnapshot;
 import holdfast.internal.spring.locks.SpringRivals;
 import holdfast.internal.spring.locks.SpringUnguarded;
 import holdfast.internal.spring.sessions.EarlierEntities;
@@ -77,8 +76,6 @@ public final class ManagerTransaction extends OwnedTransaction {
         Sessions.requireKnown();
         watchRoute = RouteWatch.beforeGuard(dataSource, connection);
         SpringRivals.afterBegin();
-        boolean isUnderOuterLock = SpringThread.find(JoinedLocks.class).isPresent(); // its guard relies on the snapshot
-        if (locks.terms.locksAgain() && !isUnderOuterLock) OldSnapshot.prevent(connection);
     }
 
     @Override
