@@ -11,7 +11,7 @@ from itertools import count
 import pytest
 from database import DIALECT, Session, apply_schema
 from protection import DEPOSIT, IS_MYSQL, OWN_LOCK, doctor, guarded, protect
-from releases import has, releases, script
+from releases import has, number, releases, script
 from support import HOLDFAST, eventually, output, refused, stamp
 from test_bound_rules import DEPOSIT_OF_OWN, check_binding, tenant
 from test_install import new_database, only, start_afresh
@@ -22,6 +22,7 @@ NAME = f"guards-{DIALECT}"
 # Of the releases that have the same script, only the first runs.
 RELEASES = list({script(NAME, each): each for each in reversed(releases(since="0.2.0"))}.values())[::-1]
 WITH_RULES = [each for each in RELEASES if has(each, DIALECT, "rules")]
+WITH_UNBOUND_RULES = [each for each in WITH_RULES if number(each) < number("0.10.0")]
 UPGRADE = output(HOLDFAST, "schema", "--guards", *["--replace"] * IS_MYSQL, DIALECT)
 REQUEST, KEEP_MS, WAIT_MS = hashlib.sha256(b"19.90").hexdigest(), 10**9, 60_000
 
@@ -38,12 +39,27 @@ def released_database(release, folder):
     return session
 
 
+def has_bare_marks(release):
+    """On a server, the later releases write a mark only with holdfast_open, and always with a result."""
+    return DIALECT == "sqlite" or number(release) < number("0.10.0")
+
+
+def write_mark(session, release, key, request="", result=b""):
+    if has_bare_marks(release):
+        call(session, "once", key, request, KEEP_MS)
+        if result:
+            call(session, "complete", key, result)
+    else:
+        nonce, hex_key = secrets.token_hex(16), key.encode().hex()
+        call(session, "open", nonce, "-", hex_key, request or "-", KEEP_MS, WAIT_MS)
+        call(session, "close", nonce, hex_key, result.hex() or "-")
+
+
 def fill(session, release):
     session.begin()
     call(session, "guard", stamp(2))
-    call(session, "once", "paid é", REQUEST, KEEP_MS)
-    call(session, "complete", "paid é", b"paid\0\xff")
-    call(session, "once", "bare", "", KEEP_MS)
+    write_mark(session, release, "paid é", REQUEST, b"paid\0\xff")
+    write_mark(session, release, "bare")
     session("COMMIT")
     if has(release, DIALECT, "scopes"):
         nonce, key = secrets.token_hex(16), b"closed".hex()
@@ -85,7 +101,8 @@ def check_stamps(session, release):
 
 
 def check_marks(session, release):
-    for key, request, result in ("paid é", REQUEST, b"paid\0\xff"), ("bare", "", b""):
+    no_result = b"" if has_bare_marks(release) else b"\x1eholdfast:bytes\n"
+    for key, request, result in ("paid é", REQUEST, b"paid\0\xff"), ("bare", "", no_result):
         assert [(found, bytes(stored)) for found, stored in session("result", key)] == [(request, result)]
         with refused("LK006"):
             session.transact("once", key, request, KEEP_MS)
@@ -111,6 +128,12 @@ def check_rule(session):
     with guarded(session, "account:1"):
         session(DEPOSIT)
     assert session.balance() == 10
+    if IS_MYSQL:  # an old rule knows nothing of the index that so many locks have
+        many = [f"account:{each}" for each in range(2, 200)]
+        with guarded(session, "account:1", *many):
+            session(DEPOSIT)
+        with refused("needs the lock 'account:1'"), guarded(session, *many):
+            session(DEPOSIT)
 
 
 @pytest.mark.parametrize("release", RELEASES)
@@ -181,7 +204,7 @@ def test_the_doctor_finds_a_replaced_column_of_an_old_rule(release, tmp_path):
 
 
 @only("postgresql")
-@pytest.mark.parametrize("release", WITH_RULES)
+@pytest.mark.parametrize("release", WITH_UNBOUND_RULES)
 def test_the_installer_binds_a_rule_where_no_other_schema_can_be_meant(release, tmp_path):
     url = new_database(tmp_path).url
     own, other = tenant(url, "own", script(NAME, release)), tenant(url, "other")
@@ -204,7 +227,7 @@ def test_the_installer_binds_a_rule_where_no_other_schema_can_be_meant(release, 
 
 
 @only("postgresql")
-@pytest.mark.parametrize("release", WITH_RULES)
+@pytest.mark.parametrize("release", WITH_UNBOUND_RULES)
 @pytest.mark.parametrize("obstacle", ["SELECT FROM account", "SELECT holdfast_guard(?)"])
 def test_an_open_transaction_leaves_the_rule_as_it_was(release, obstacle, tmp_path):
     old = released_database(release, tmp_path)
@@ -243,7 +266,7 @@ def test_the_releases_clients_work_during_the_upgrade(release, tmp_path):
             own.begin("IMMEDIATE" if DIALECT == "sqlite" else "")
             try:
                 call(own, "guard", stamp(fence, name="busy"))
-                call(own, "once", f"order {fence}", "", KEEP_MS)
+                write_mark(own, release, f"order {fence}")
                 own.deposit()
                 own("COMMIT")
                 paid.append(fence)
