@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // Guard is for an open transaction, which other code has begun. It makes the database refuse earlier holders of this
@@ -26,11 +27,8 @@ func (g *Grant) Guard(ctx context.Context, tx Tx) (err error) {
 		err = fail("HF_EUNSUPPORTED", "readers, semaphores and grants without a fence cannot be guarded")
 	}
 	slices.Sort(stamps)
-	for i := 0; i < len(stamps) && err == nil; i++ {
-		err = tx.join(ctx, stamps[i])
-		if err == nil && tx.mysql {
-			tx.noteGuard(g, stamps[i])
-		}
+	if err == nil {
+		err = tx.join(ctx, g, stamps)
 	}
 	if asksToEndSilent(err) {
 		tx.endSilent(ctx, g, stamps)
@@ -48,10 +46,22 @@ func (g *Grant) Guard(ctx context.Context, tx Tx) (err error) {
 	return g.agent.meter.countRefusal(err)
 }
 
-func (tx Tx) join(ctx context.Context, stamp string) error {
-	arguments := fmt.Sprintf("'%s', %d", stamp, databaseWait.Milliseconds())
+// join gives MySQL all stamps in one call, because a second call would open the snapshot.
+func (tx Tx) join(ctx context.Context, g *Grant, stamps []string) error {
+	wait := databaseWait.Milliseconds()
 	if tx.mysql {
-		return tx.exec(ctx, "CALL holdfast_join("+arguments+")")
+		if err := tx.exec(ctx, fmt.Sprintf("CALL holdfast_join('%s', %d)", strings.Join(stamps, ","), wait)); err != nil {
+			return err
+		}
+		for _, stamp := range stamps {
+			tx.noteGuard(g, stamp)
+		}
+		return nil
 	}
-	return tx.exec(ctx, "SELECT holdfast_join("+arguments+")")
+	for _, stamp := range stamps {
+		if err := tx.exec(ctx, fmt.Sprintf("SELECT holdfast_join('%s', %d)", stamp, wait)); err != nil {
+			return err
+		}
+	}
+	return nil
 }

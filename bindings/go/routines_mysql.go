@@ -22,6 +22,12 @@ func revokeOrClose(exec func(statement string) error) {
 	}
 }
 
+// The flags of holdfast_begin's last argument.
+const (
+	raisesUnlessRun = 1
+	hasNotRead      = 4
+)
+
 // mysqlRoutines calls holdfast_begin and one of its two ends.
 type mysqlRoutines struct {
 	scope
@@ -41,10 +47,14 @@ func newMySQLRoutines(s scope, session Session) *mysqlRoutines {
 
 func (r *mysqlRoutines) open(ctx context.Context, p plan) (outcome, error) {
 	// If a repeat raises an error, a first call need not read its answer. But a tracer or an adapter may log errors.
-	raises := r.isPlain
-	err := r.session.Exec(ctx, fmt.Sprintf("CALL holdfast_begin(%s, %t)", r.openingArguments(p), raises))
+	// It may also have sent a query after BEGIN.
+	flags := 0
+	if r.isPlain {
+		flags = raisesUnlessRun | hasNotRead
+	}
+	err := r.session.Exec(ctx, fmt.Sprintf("CALL holdfast_begin(%s, %d)", r.openingArguments(p), flags))
 	switch {
-	case err == nil && raises:
+	case err == nil && r.isPlain:
 		return outcome{}, nil
 	case err == nil || refusalCode(err) == "LK006":
 		return r.readAnswer(ctx)

@@ -17,6 +17,8 @@
 /* A trigger's name has at most 64 characters. 16 are its prefix, and a shortened name ends with 17 for a hash. */
 enum { WHOLE_NAME_MAX = 48, SHORT_NAME_MAX = 31 };
 
+enum { INDEX_PARTS = 16 };
+
 static const char *const operation_names[HF__OPERATIONS] = {"INSERT", "UPDATE", "DELETE"};
 
 static const char *const trigger_prefixes[HF__OPERATIONS] = {"holdfast_insert_", "holdfast_update_",
@@ -126,6 +128,16 @@ static void put_is_held(hf__buffer *sql, const char *lock, const char *row)
     put_lock(sql, "LOCATE(CAST(LEFT(SHA2(", lock, row, ", 256), 32) AS BINARY), @holdfast_passed) > 0");
 }
 
+/* mysql/schema/permission.sql keeps the index. */
+static void put_is_indexed(hf__buffer *sql, const char *lock, const char *row)
+{
+    put_lock(sql, "    SET holdfast_digest = LEFT(SHA2(", lock, row, ", 256), 32);\n");
+    put(sql, "    IF LOCATE(UNHEX(holdfast_digest), ELT(CONV(LEFT(holdfast_digest, 1), 16, 10) + 1");
+    for (unsigned digit = 0; digit < INDEX_PARTS; digit++)
+        hf__buffer_print(sql, ",%s@holdfast_index_%x", digit % 4 == 0 ? "\n        " : " ", digit);
+    put(sql, ")) > 0");
+}
+
 static void put_is_same_lock(hf__buffer *sql, const char *lock)
 {
     put_lock(sql, "", lock, "OLD", " <=> ");
@@ -216,13 +228,29 @@ static void put_lost_column_handler(hf__buffer *sql, const hf__rule *rule, hf__o
 }
 
 /* The label lists the rule's operations, so that a missing trigger can be noticed. Clients would strip a comment. */
-static void put_label(hf__buffer *sql, const hf__rule *rule)
+static void put_label(hf__buffer *sql, const char *before, const hf__rule *rule, const char *after)
 {
-    put(sql, "checks_");
+    hf__buffer_print(sql, "%schecks_", before);
     for (hf__operation operation = 0; operation < HF__OPERATIONS; operation++)
         if (rule->checks[operation])
             hf__buffer_add(sql, operation_names[operation], 1);
-    put(sql, ": BEGIN\n");
+    put(sql, after);
+}
+
+/* Lets a row pass whose lock is in the index. Any use of @holdfast_passed as a text would copy that whole list, so this
+ * reads it as a number to see whether it is NULL. A server that objects to that, with 1292, does without the index. */
+static void put_shortcut(hf__buffer *sql, const hf__rule *rule, hf__operation operation)
+{
+    put(sql, "IF @holdfast_is_indexed THEN BEGIN\n"
+             "    DECLARE holdfast_digest CHAR(32) CHARACTER SET ascii;\n"
+             "    DECLARE EXIT HANDLER FOR 1292 BEGIN END;\n");
+    put_is_indexed(sql, rule->lock, row_of(operation));
+    put(sql, " AND LEFT('-', @holdfast_passed) IS NOT NULL");
+    if (operation == HF__UPDATE) {
+        put(sql, "\n        AND ");
+        put_is_same_lock(sql, rule->lock);
+    }
+    put_label(sql, "\n    THEN LEAVE ", rule, "; END IF;\nEND; END IF;\n");
 }
 
 /* The trigger reads no table, so it cannot deadlock. It runs after the write, and sees what other triggers changed. */
@@ -235,9 +263,11 @@ static void put_trigger(hf__buffer *sql, const hf__rule *rule, hf__operation ope
     put_trigger_name(sql, rule->table, operation);
     hf__buffer_print(sql, " AFTER %s", operation_names[operation]);
     put_name(sql, " ON ", rule->table, " FOR EACH ROW ");
-    put_label(sql, rule);
+    put_label(sql, "", rule, ": BEGIN\n");
     if (lock != NULL || watches_columns)
         put_lost_column_handler(sql, rule, operation);
+    if (lock != NULL)
+        put_shortcut(sql, rule, operation);
     put(sql, "IF (");
     if (watches_columns) {
         put_is_unchanged(sql, rule);

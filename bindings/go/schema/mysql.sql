@@ -165,14 +165,131 @@ BEGIN
     START TRANSACTION READ ONLY;
 END
 ----
+-- Refuses a transaction whose snapshot has missed a holder, without opening a snapshot. src/guards/mysql/snapshots.md has the design.
+--
+-- If a tool strips the comments that only one server runs, what is left must still refuse an old snapshot.
+
+-- MySQL counts a rollback to a savepoint once for each engine that had a part in the transaction. NULL means that it does not tell.
+CREATE PROCEDURE IF NOT EXISTS holdfast_count_rollbacks(OUT rollbacks BIGINT)
+BEGIN
+    DECLARE EXIT HANDLER FOR 1142, 1146, NOT FOUND BEGIN END;
+    SELECT variable_value INTO rollbacks FROM performance_schema.session_status WHERE variable_name = 'Handler_savepoint_rollback';
+END
+----
+-- Call it before a lock uses any table. It sets @holdfast_snapshot to 'none' if the transaction has none for certain, to
+-- 'unknown' if a rollback to holdfast_probe would close a snapshot that this call opens, or else to 'possible'.
+CREATE PROCEDURE IF NOT EXISTS holdfast_probe(is_for_set BOOLEAN)
+probing: BEGIN
+    DECLARE EXIT HANDLER FOR 1305 CALL holdfast_need_transaction();
+
+    IF TRUE /*!80000 AND FALSE */ THEN
+        SET @holdfast_snapshot = IF(TRUE /*M! AND @@in_transaction */, 'possible', 'none');
+        IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
+            CALL holdfast_need_transaction();
+        END IF;
+        LEAVE probing;
+    ELSEIF NOT @@autocommit THEN
+        BEGIN
+            DECLARE EXIT HANDLER FOR 1227, 1766 BEGIN END; -- the assignment changes nothing, but fails after BEGIN or the use of a table
+            SET /*!80000 session_track_gtids = @@session_track_gtids, */ @holdfast_snapshot = 'none';
+            LEAVE probing;
+        END;
+    END IF;
+    SAVEPOINT holdfast_probe;
+    ROLLBACK TO holdfast_probe;
+    SET @holdfast_snapshot = 'unknown';
+    IF is_for_set THEN
+        BEGIN
+            DECLARE earlier, later BIGINT DEFAULT 0;
+            CALL holdfast_count_rollbacks(earlier);
+            IF earlier > 0 THEN
+                ROLLBACK TO holdfast_probe;
+                CALL holdfast_count_rollbacks(later);
+            END IF;
+            SET @holdfast_snapshot = IF(later = earlier, 'none', 'possible');
+        END;
+    END IF;
+END
+----
+-- Fails with the error 1020 if the snapshot does not show a row that the caller has locked, and whose `uses` is `newest`. It
+-- may free the row and lock it again, within what is left of the wait. The caller restores innodb_lock_wait_timeout.
+--
+-- A row that has had no holder, or that this connection has signed, needs no such check.
+CREATE PROCEDURE IF NOT EXISTS holdfast_check_snapshot(digest VARBINARY(32), INOUT newest BIGINT, began DATETIME(3), wait_ms BIGINT)
+checking: BEGIN
+    DECLARE seen BIGINT;
+
+    IF @holdfast_snapshot = 'unknown' AND UTC_TIMESTAMP(3) > began + INTERVAL 1000 MICROSECOND THEN
+        -- The caller has waited, and would lose its place in the queue below.
+        CALL holdfast_count_rollbacks(seen);
+        IF seen = 0 THEN
+            LEAVE checking;
+        END IF;
+    END IF;
+    /*M! SET STATEMENT innodb_snapshot_isolation = ON FOR */
+    SELECT MAX(uses) INTO seen FROM holdfast_guards WHERE name = digest /*M! FOR UPDATE */;
+    IF NOT seen <=> newest THEN
+        SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1020;
+    ELSEIF @holdfast_snapshot = 'unknown' THEN
+        ROLLBACK TO holdfast_probe;
+        SET wait_ms = wait_ms - TIMESTAMPDIFF(MICROSECOND, began, UTC_TIMESTAMP(3)) DIV 1000,
+            innodb_lock_wait_timeout = CAST(IF(wait_ms > 0, LEAST(CEIL(wait_ms / 1000), 100000000), 1) AS UNSIGNED);
+        INSERT INTO holdfast_guards VALUES (digest, LEFT(X'00', 0), 0, 0) ON DUPLICATE KEY UPDATE uses = uses;
+        SELECT uses INTO newest FROM holdfast_guards WHERE name = digest FOR UPDATE;
+    END IF;
+END
+----
+-- Follows the error 1020. MariaDB has rolled back with that error, so the caller's later writes must not commit alone.
+CREATE PROCEDURE IF NOT EXISTS holdfast_refuse_snapshot()
+BEGIN
+    IF FALSE /*M! OR NOT @@in_transaction */ THEN
+        START TRANSACTION READ ONLY;
+    END IF;
+    CALL holdfast_refuse('LK008', 'the snapshot has missed a holder of the lock; take all locks first in one call, retry, or use READ COMMITTED');
+END
+----
+-- An index for @holdfast_passed, the permission to write. The triggers of protected tables would otherwise search that
+-- whole list for each row. What they do not find in the index, they still seek in the list.
+--
+-- The index is valid while @holdfast_is_indexed is true and the list is not NULL. @holdfast_index_0 to @holdfast_index_f
+-- have the digests that begin with that digit, as bytes. Each call's share of a variable follows the call's tag.
+
+-- Adds or removes a call's digests or stamps, which are sorted.
+CREATE PROCEDURE IF NOT EXISTS holdfast_index(tag VARBINARY(32), items LONGBLOB, adds BOOLEAN)
+BEGIN
+    DECLARE digits VARBINARY(16) DEFAULT _binary'fedcba9876543210';
+    DECLARE digit CHAR(1) CHARACTER SET ascii;
+    DECLARE first_item INT;
+    DECLARE EXIT HANDLER FOR 1461 SET @holdfast_is_indexed = NULL; -- the server allows no further prepared statement
+
+    SET items = CONCAT(_binary',', REPLACE(REPLACE(items, _binary'hs1', LEFT(X'00', 0)), _binary'-', LEFT(X'00', 0)));
+    REPEAT
+        SET digit = LEFT(digits, 1), digits = SUBSTR(digits, 2), first_item = LOCATE(CONCAT(_binary',', digit), items);
+        IF first_item OR @holdfast_is_indexed IS NULL THEN
+            SET @holdfast_share = UNHEX(CONCAT(tag, REPLACE(SUBSTR(items, first_item), _binary',', LEFT(X'00', 0)))),
+                items = IF(first_item, LEFT(items, first_item - 1), items),
+                @holdfast_change = REPLACE(CASE WHEN @holdfast_is_indexed IS NULL THEN 'SET @part = @holdfast_share'
+                                                WHEN adds THEN 'SET @part = CONCAT(@part, @holdfast_share)'
+                                                ELSE 'SET @part = REPLACE(@part, @holdfast_share, LEFT(X''00'', 0))' END,
+                                           '@part', CONCAT('@holdfast_index_', digit));
+            PREPARE holdfast_change FROM @holdfast_change;
+            EXECUTE holdfast_change;
+            DEALLOCATE PREPARE holdfast_change;
+        END IF;
+    UNTIL LENGTH(digits) = 0 END REPEAT;
+    SET @holdfast_is_indexed = TRUE, @holdfast_share = NULL;
+END
+----
 -- Take-over: its setting, and how a waiter ends a silent holder.
 
 -- The setting of take-over. 0 is the default: 5 seconds for the holder of a store's lock, whose loss a higher fence proves,
 -- and no take-over from the holder of a transaction lock, which may be healthy.
 CREATE PROCEDURE IF NOT EXISTS holdfast_silence(OUT silence_s INT)
+COMMENT 'revision 03'
 BEGIN
     DECLARE EXIT HANDLER FOR 1142, 1146 SET silence_s = 0;
     SELECT COALESCE(MAX(seconds), 0) INTO silence_s FROM holdfast_take_over;
+    SET @holdfast_snapshot = 'possible'; -- without the table, nothing was read
 END
 ----
 -- Raises the error for a transaction lock whose wait has ended. It reads no row, and so does not fix the transaction's snapshot.
@@ -296,19 +413,40 @@ END
 ----
 -- The guard. It writes the name's row, and so locks it until the transaction ends.
 
--- A refusal leaves the transaction open. It waits at most wait_ms for another transaction, rounded up to whole seconds.
--- MySQL's shortest wait is one. MariaDB's is none, except during pruning, which locks the rows of free names.
+-- Raises the error for a stamp that the locked row has not admitted.
+CREATE PROCEDURE IF NOT EXISTS holdfast_explain_stamp(mine VARBINARY(87))
+BEGIN
+    DECLARE highest VARBINARY(87);
+
+    /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
+    SELECT stamp INTO highest FROM holdfast_guards WHERE name = SUBSTR(mine, 5, 32) FOR UPDATE;
+    IF highest > mine AND SUBSTR(highest, 58, 13) < SUBSTR(mine, 58, 13) THEN
+        CALL holdfast_refuse('LK002', CONCAT('fences fell: if the store is restored or new, set epoch=',
+            SUBSTR(highest, 38, 3) + 1, ' or more in its URL; see docs/operation/restore.md'));
+    ELSEIF highest > mine THEN
+        CALL holdfast_refuse('LK001', 'stale: a later holder of the lock has been here; acquire it again and start over');
+    END IF;
+    CALL holdfast_refuse('LK005', 'the grant is over 7 days old, or the clocks differ by over a day; acquire the lock again');
+END
+----
+-- Guards one stamp, or several with commas between them. A refusal leaves the transaction open, except that MariaDB rolls
+-- back for an old snapshot. It waits at most wait_ms for other transactions, rounded up to whole seconds. MySQL's shortest
+-- wait is one. MariaDB's is none, except during pruning, which locks the rows of free names.
+--
+-- holdfast_begin puts a + before the stamps if @holdfast_snapshot is already set for this transaction.
 --
 -- It signs the row with its connection, so that take-over can find the holder. The signature is in `uses`: from the
 -- highest bit down, 5 bits count the signatures, 32 are the connection, and 26 count the guards. The server's name is
 -- mixed in, so that a row which is being replicated names no connection here.
-CREATE PROCEDURE IF NOT EXISTS holdfast_join(mine VARCHAR(255) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin, wait_ms BIGINT)
-COMMENT 'revision 02'
+CREATE PROCEDURE IF NOT EXISTS holdfast_join(stamps LONGTEXT CHARACTER SET utf8mb4 COLLATE utf8mb4_bin, wait_ms BIGINT)
+COMMENT 'revision 03'
 BEGIN
-    DECLARE digest VARBINARY(128) DEFAULT SUBSTR(mine, 5, 32);
+    DECLARE began DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
     DECLARE own_wait BIGINT DEFAULT @@innodb_lock_wait_timeout;
     DECLARE signature BIGINT DEFAULT (CONNECTION_ID() ^ CRC32(CONCAT(@@hostname, @@port))) & 4294967295;
-    DECLARE seen BIGINT;
+    DECLARE bytes LONGBLOB DEFAULT stamps; -- in a text, SUBSTR would count the characters for each stamp
+    DECLARE next_stamp INT DEFAULT 1;
+    DECLARE EXIT HANDLER FOR 1020 BEGIN SET innodb_lock_wait_timeout = own_wait; CALL holdfast_refuse_snapshot(); END;
     DECLARE EXIT HANDLER FOR 1205 BEGIN
         SET innodb_lock_wait_timeout = own_wait;
         SIGNAL SQLSTATE '45205' SET MYSQL_ERRNO = 1205, MESSAGE_TEXT =
@@ -316,52 +454,63 @@ BEGIN
     END;
     DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN SET innodb_lock_wait_timeout = own_wait; RESIGNAL; END;
 
-    IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
-        CALL holdfast_need_transaction();
+    IF LEFT(bytes, 1) = _binary'+' THEN
+        SET next_stamp = 2;
+    ELSE
+        CALL holdfast_probe(LENGTH(bytes) > 87);
     END IF;
-    -- It parses each field and prints it again, because MySQL would compile a regular expression at each call.
-    IF (LENGTH(mine) = 87 AND mine = CONCAT_WS('-', 'hs1', LOWER(HEX(UNHEX(digest))), LPAD(NULLIF(CONV(SUBSTR(mine, 38, 19), 10, 10), '0'), 19, '0'),
-                                               LPAD(CONV(SUBSTR(mine, 58, 13), 10, 10), 13, '0'), LOWER(HEX(UNHEX(RIGHT(mine, 16)))))) IS NOT TRUE THEN
-        CALL holdfast_refuse('LK003', 'not a stamp: pass the text of hf_stamp(), lock.stamp or HOLDFAST_STAMP');
-    END IF;
-
-    -- This locks the row and leaves it unchanged. FOR UPDATE would lock the gap of a missing row, and so other names.
-    SET innodb_lock_wait_timeout = CAST(IF(wait_ms > 0, LEAST(CEIL(wait_ms / 1000), 100000000),
-                                           1 /*M! - IS_FREE_LOCK(CONCAT('holdfast_prune_', CRC32(DATABASE()))) */) AS UNSIGNED);
-    INSERT INTO holdfast_guards VALUES (digest, LEFT(X'00', 0), 0, 0) ON DUPLICATE KEY UPDATE uses = uses;
-    SET innodb_lock_wait_timeout = own_wait;
-    -- The SELECT reads the transaction's snapshot. The UPDATE reads the newest row.
-    SELECT uses INTO seen FROM holdfast_guards WHERE name = digest;
-    -- It admits the same stamp, or a higher one that is recent. MariaDB pays for each mention of a variable here.
-    UPDATE holdfast_guards
-    SET stamp = mine, used_s = UNIX_TIMESTAMP(), uses = (((uses >> 58) + 1) MOD 31) << 58 | signature << 26 | ((uses + 1) & 33554431)
-    WHERE name = digest AND uses = seen
-      AND STRCMP(mine, stamp) IN (0, UNIX_TIMESTAMP() - SUBSTR(mine, 58, 10) BETWEEN -86400 AND 604799);
-    IF ROW_COUNT() <> 1 THEN
+    guarding: LOOP
         BEGIN
-            DECLARE own, highest VARBINARY(87) DEFAULT mine;
-            SELECT stamp INTO highest FROM holdfast_guards WHERE name = digest FOR UPDATE;
-            IF highest > own AND SUBSTR(highest, 58, 13) < SUBSTR(own, 58, 13) THEN
-                CALL holdfast_refuse('LK002', CONCAT('fences fell: if the store is restored or new, set epoch=',
-                    SUBSTR(highest, 38, 3) + 1, ' or more in its URL; see docs/operation/restore.md'));
-            ELSEIF highest > own THEN
-                CALL holdfast_refuse('LK001', 'stale: a later holder of the lock has been here; acquire it again and start over');
-            ELSEIF highest < own AND UNIX_TIMESTAMP() - SUBSTR(own, 58, 10) NOT BETWEEN -86400 AND 604799 THEN
-                CALL holdfast_refuse('LK005', 'the grant is over 7 days old, or the clocks differ by over a day; acquire the lock again');
+            DECLARE mine VARBINARY(88) DEFAULT SUBSTRING_INDEX(SUBSTR(bytes, next_stamp, 88), _binary',', 1);
+            DECLARE digest VARBINARY(32) DEFAULT SUBSTR(mine, 5, 32);
+
+            -- It parses each field and prints it again, because MySQL would compile a regular expression at each call.
+            IF (LENGTH(mine) = 87 AND mine = CONCAT_WS('-', 'hs1', LOWER(HEX(UNHEX(digest))), LPAD(NULLIF(CONV(SUBSTR(mine, 38, 19), 10, 10), '0'), 19, '0'),
+                                                       LPAD(CONV(SUBSTR(mine, 58, 13), 10, 10), 13, '0'), LOWER(HEX(UNHEX(RIGHT(mine, 16)))))) IS NOT TRUE THEN
+                CALL holdfast_refuse('LK003', 'not a stamp: pass the text of hf_stamp(), lock.stamp or HOLDFAST_STAMP');
             END IF;
-            CALL holdfast_refuse('LK008', 'this transaction has read before its guard, and may have missed a write; retry with the guard first');
+            -- This locks the row and leaves it unchanged. FOR UPDATE would lock the gap of a missing row, and so other names.
+            SET innodb_lock_wait_timeout = CAST(IF(wait_ms > 0, LEAST(CEIL(wait_ms / 1000), 100000000),
+                                                   1 /*M! - IS_FREE_LOCK(CONCAT('holdfast_prune_', CRC32(DATABASE()))) */) AS UNSIGNED);
+            /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
+            INSERT INTO holdfast_guards VALUES (digest, LEFT(X'00', 0), 0, 0) ON DUPLICATE KEY UPDATE uses = uses;
+            IF NOT @holdfast_snapshot <=> 'none' THEN
+                BEGIN
+                    DECLARE newest BIGINT;
+                    -- A stale stamp has its own refusal below, which keeps the transaction.
+                    /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
+                    SELECT IF(stamp > mine, 0, uses) INTO newest FROM holdfast_guards WHERE name = digest FOR UPDATE;
+                    IF newest >> 26 & 4294967295 <> signature AND newest > 0 THEN
+                        CALL holdfast_check_snapshot(digest, newest, began, wait_ms);
+                    END IF;
+                END;
+            END IF;
+            -- It admits the same stamp, or a higher one that is recent. MariaDB pays for each mention of a variable here.
+            /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
+            UPDATE holdfast_guards
+            SET stamp = mine, used_s = UNIX_TIMESTAMP(), uses = (((uses >> 58) + 1) MOD 31) << 58 | signature << 26 | ((uses + 1) & 33554431)
+            WHERE name = digest AND STRCMP(mine, stamp) IN (0, UNIX_TIMESTAMP() - SUBSTR(mine, 58, 10) BETWEEN -86400 AND 604799);
+            IF ROW_COUNT() <> 1 THEN
+                CALL holdfast_explain_stamp(mine);
+            END IF;
         END;
-    END IF;
+        IF next_stamp + 87 > LENGTH(bytes) THEN
+            LEAVE guarding;
+        END IF;
+        -- A stamp has 87 characters, and then its comma.
+        SET next_stamp = next_stamp + 88, wait_ms = wait_ms - TIMESTAMPDIFF(MICROSECOND, began, UTC_TIMESTAMP(3)) DIV 1000, began = UTC_TIMESTAMP(3);
+    END LOOP;
+    SET innodb_lock_wait_timeout = own_wait;
 END
 ----
 -- The same for the first statement of a transaction. After a refusal, a caller that ignores the error cannot write.
-CREATE PROCEDURE IF NOT EXISTS holdfast_guard(mine VARCHAR(255) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin)
-COMMENT 'revision 01'
+CREATE PROCEDURE IF NOT EXISTS holdfast_guard(stamps LONGTEXT CHARACTER SET utf8mb4 COLLATE utf8mb4_bin)
+COMMENT 'revision 03'
 BEGIN
     DECLARE EXIT HANDLER FOR 31004 RESIGNAL;
     DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK AND NO CHAIN NO RELEASE; START TRANSACTION READ ONLY; RESIGNAL; END;
 
-    CALL holdfast_join(mine, 1000 * @@innodb_lock_wait_timeout);
+    CALL holdfast_join(stamps, 1000 * @@innodb_lock_wait_timeout);
 END
 ----
 -- The mark of a key, for holdfast_open and holdfast_begin.
@@ -371,7 +520,7 @@ END
 -- as on PostgreSQL, unless a stored mark has the key itself.
 CREATE PROCEDURE IF NOT EXISTS holdfast_write_mark(nonce CHAR(32) CHARACTER SET ascii, hex_key LONGBLOB, digest LONGBLOB, span_ms BIGINT,
                                                    wait_ms BIGINT, OUT job VARBINARY(2048), OUT state LONGTEXT CHARACTER SET ascii)
-COMMENT 'revision 02'
+COMMENT 'revision 03'
 BEGIN
     DECLARE called_at DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
     DECLARE own_wait BIGINT DEFAULT @@innodb_lock_wait_timeout;
@@ -390,17 +539,24 @@ BEGIN
         DECLARE CONTINUE HANDLER FOR 1300, 1366, 1977, 3854 BEGIN END; -- the servers' errors for bytes that are not UTF-8
         SET is_plain = CAST(CONVERT(CONVERT(CONVERT(job USING utf8mb4) USING utf32) USING utf8mb4) AS BINARY) <=> job;
     END;
+    SET innodb_lock_wait_timeout = CAST(IF(wait_ms > 0, LEAST(CEIL(wait_ms / 1000), 100000000),
+                                           1 /*M! - IS_FREE_LOCK(CONCAT('holdfast_prune_', CRC32(DATABASE()))) */) AS UNSIGNED);
     IF is_plain AND LOCATE(X'00', job) THEN
-        SELECT COUNT(*) INTO is_plain FROM holdfast_done WHERE name = job;
+        -- A plain read would open the snapshot, and a locking one would lock the gap of a missing row.
+        /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
+        INSERT INTO holdfast_done VALUES (job, open_request, NULL, 0, called_at) ON DUPLICATE KEY UPDATE keep_ms = keep_ms;
+        /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
+        DELETE FROM holdfast_done WHERE name = job AND request = open_request;
+        SET is_plain = ROW_COUNT() = 0;
     END IF;
     IF is_plain IS NOT TRUE THEN
         SET job = CONCAT(_ascii'#holdfast-sha256-', CONVERT(SHA2(job, 256) USING ascii));
     END IF;
 
-    SET innodb_lock_wait_timeout = CAST(IF(wait_ms > 0, LEAST(CEIL(wait_ms / 1000), 100000000),
-                                           1 /*M! - IS_FREE_LOCK(CONCAT('holdfast_prune_', CRC32(DATABASE()))) */) AS UNSIGNED);
+    /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
     INSERT INTO holdfast_done VALUES (job, LEFT(X'00', 0), NULL, 0, called_at) ON DUPLICATE KEY UPDATE keep_ms = keep_ms;
     SET innodb_lock_wait_timeout = own_wait;
+    /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
     UPDATE holdfast_done
     SET request = open_request, result = LEFT(X'00', 0), keep_ms = span_ms,
         expires_at = UTC_TIMESTAMP(3) + INTERVAL span_ms * 1000 MICROSECOND
@@ -408,6 +564,7 @@ BEGIN
     IF ROW_COUNT() = 1 THEN
         SET state = 'run';
     ELSE
+        /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
         SELECT CASE WHEN LEFT(request, 15) = '#holdfast-open-' THEN 'unfinished'
                     WHEN request <> digest THEN 'mismatch'
                     WHEN result IS NULL THEN 'bare'
@@ -503,17 +660,16 @@ END
 ----
 -- Guards the stamps, in the given order, and opens the key's mark; '-' stands for none. It sets @holdfast_answer to
 -- 'hf1:NONCE:' and a state of holdfast_write_mark. Only 'run' opens a scope, which holdfast_close must close before the
--- commit. A refusal leaves the transaction as it was.
+-- commit. A refusal leaves the transaction as it was, unless the server has rolled that back.
 --
 -- @holdfast_scopes lists the open scopes, innermost first. Each has one byte of flags, and 64 digits of a hash. The low three
 -- bits are its savepoint's slot. 8 means that it has no savepoint, and 64 that its mark is named by the key's digest.
 CREATE PROCEDURE IF NOT EXISTS holdfast_open(nonce LONGTEXT CHARACTER SET ascii, stamps LONGTEXT CHARACTER SET utf8mb4 COLLATE utf8mb4_bin,
     hex_key LONGTEXT CHARACTER SET ascii, digest LONGTEXT CHARACTER SET ascii, span_ms BIGINT, wait_ms BIGINT)
-COMMENT 'revision 01'
+COMMENT 'revision 03'
 BEGIN
     DECLARE began DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
     DECLARE slot INT DEFAULT (COALESCE(ASCII(@holdfast_scopes), 0) + 1) MOD 8;
-    DECLARE left_ms BIGINT DEFAULT wait_ms;
     DECLARE job VARBINARY(2048);
     DECLARE state LONGTEXT CHARACTER SET ascii DEFAULT 'run';
 
@@ -546,13 +702,12 @@ BEGIN
             END IF;
             RESIGNAL;
         END;
-        WHILE stamps <> '-' AND LENGTH(stamps) > 0 DO
-            CALL holdfast_join(SUBSTRING_INDEX(stamps, ',', 1), left_ms);
-            SET stamps = SUBSTR(stamps, 89); -- after a stamp of 87 characters, and its comma
-            SET left_ms = wait_ms - TIMESTAMPDIFF(MICROSECOND, began, UTC_TIMESTAMP(3)) DIV 1000;
-        END WHILE;
+        IF stamps <> '-' THEN
+            CALL holdfast_join(stamps, wait_ms);
+            SET wait_ms = wait_ms - TIMESTAMPDIFF(MICROSECOND, began, UTC_TIMESTAMP(3)) DIV 1000;
+        END IF;
         IF hex_key <> '-' THEN
-            CALL holdfast_write_mark(nonce, hex_key, digest, span_ms, left_ms, job, state);
+            CALL holdfast_write_mark(nonce, hex_key, digest, span_ms, wait_ms, job, state);
         END IF;
     END;
 
@@ -674,6 +829,8 @@ END
 -- A cheaper holdfast_open, for a transaction that the caller has just begun, and rolls back after a refusal. If it
 -- `raises`, each answer but 'run' comes with the error LK006, so that only a repeated call needs to read the answer.
 -- Adding 2 to `raises` makes the server close the connection at a COMMIT or ROLLBACK before holdfast_end, as with holdfast_begin_work.
+-- Adding 4 says that the caller has sent BEGIN and no query since, and 8 that this call directly follows holdfast_begin_work.
+-- Either spares the guard its probe for a snapshot.
 --
 -- The triggers of protected tables look for a lock in @holdfast_passed, which has the nonce and the stamps. No rollback
 -- resets a variable, so a caller that does not reach holdfast_end must set it to NULL.
@@ -682,36 +839,35 @@ END
 CREATE PROCEDURE IF NOT EXISTS holdfast_begin(nonce VARBINARY(255), stamps LONGBLOB, hex_key LONGBLOB, digest VARBINARY(255),
                                               span_ms BIGINT, wait_ms BIGINT, raises BOOLEAN)
 SQL SECURITY INVOKER
-COMMENT 'revision 02'
+COMMENT 'revision 03'
 BEGIN
     DECLARE deadline DATETIME(3) DEFAULT UTC_TIMESTAMP(3) + INTERVAL LEAST(wait_ms, 100000000000) * 1000 MICROSECOND;
-    DECLARE next_stamp INT DEFAULT 1;
     DECLARE job VARBINARY(2048);
     DECLARE state LONGTEXT CHARACTER SET ascii DEFAULT 'run';
     -- A refused guard has locked its row without signing it, so nobody could take over if the caller died now.
     DECLARE EXIT HANDLER FOR 31001, 31002, 31005, 31008 BEGIN ROLLBACK AND NO CHAIN NO RELEASE; START TRANSACTION READ ONLY; RESIGNAL; END;
 
-    SET @holdfast_passed = NULL, @holdfast_works = NULL, @holdfast_answer = NULL;
+    SET @holdfast_passed = NULL, @holdfast_works = NULL, @holdfast_answer = NULL, @holdfast_is_indexed = NULL;
     IF (LENGTH(nonce) = 32 AND UNHEX(nonce) IS NOT NULL AND LENGTH(stamps) > 0 AND LENGTH(hex_key) > 0 AND (stamps <> '-' OR hex_key <> '-')
         AND wait_ms >= 0) IS NOT TRUE THEN
         CALL holdfast_refuse('LK003', 'pass a nonce of 32 hexadecimal digits, stamps or a key, and a wait_ms of 0 or more');
     ELSEIF stamps = '-' AND @@autocommit /*M! AND NOT @@in_transaction */ THEN
         CALL holdfast_need_transaction();
+    ELSEIF raises & 12 THEN
+        SET @holdfast_snapshot = IF(raises & 4 OR @holdfast_snapshot = 'none', 'none', 'possible');
     END IF;
 
-    WHILE stamps <> '-' AND next_stamp <= LENGTH(stamps) DO
+    IF stamps <> '-' THEN
         BEGIN
-            DECLARE mine VARBINARY(88) DEFAULT SUBSTRING_INDEX(SUBSTR(stamps, next_stamp, 88), ',', 1);
             DECLARE EXIT HANDLER FOR 1205 waiting: BEGIN
                 DECLARE ended, message VARCHAR(255) CHARACTER SET utf8mb4;
                 -- A rollback loses the place in the queue, so by default this first waits for the rest of the silence.
-                -- Without a setting, holdfast_silence reads no row, and so does not fix the snapshot.
                 BEGIN
                     DECLARE silence_s INT;
                     DECLARE EXIT HANDLER FOR 1205, 1370 BEGIN END;
                     CALL holdfast_silence(silence_s);
                     IF silence_s = 0 AND UTC_TIMESTAMP(3) < deadline AND NOT @@innodb_rollback_on_timeout THEN
-                        CALL holdfast_join(mine, LEAST(TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(3), deadline) DIV 1000, 4000));
+                        CALL holdfast_join(CONCAT(_binary'+', stamps), LEAST(TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(3), deadline) DIV 1000, 4000));
                         LEAVE waiting;
                     END IF;
                 END;
@@ -732,15 +888,14 @@ BEGIN
                     BEGIN
                         DECLARE EXIT HANDLER FOR 1205 BEGIN END;
                         START TRANSACTION READ WRITE;
-                        CALL holdfast_join(mine, 1000);
+                        CALL holdfast_join(stamps, 1000);
                         CALL holdfast_refuse('LK008', LEFT(COALESCE(ended, 'this transaction has waited for another; begin it again'), 112));
                     END;
                 END LOOP;
             END;
-            CALL holdfast_join(mine, LEAST(wait_ms, 1000));
+            CALL holdfast_join(IF(raises & 12, CONCAT(_binary'+', stamps), stamps), LEAST(wait_ms, 1000));
         END;
-        SET next_stamp = next_stamp + 88; -- after a stamp of 87 characters, and its comma
-    END WHILE;
+    END IF;
     IF hex_key <> '-' THEN
         CALL holdfast_write_mark(nonce, hex_key, digest, span_ms, TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(3), deadline) DIV 1000, job, state);
     END IF;
@@ -749,6 +904,12 @@ BEGIN
     IF state = 'run' THEN
         SAVEPOINT holdfast_begun;
         SET @holdfast_passed = CONCAT(nonce, stamps), @holdfast_mark = job, @holdfast_scopes = LEFT(X'00', 0);
+        IF LENGTH(stamps) > 8192 THEN
+            BEGIN
+                DECLARE EXIT HANDLER FOR 1370 BEGIN END; -- the triggers do without the index
+                CALL holdfast_index(nonce, stamps, TRUE);
+            END;
+        END IF;
         IF raises & 2 AND @holdfast_completion IS NULL THEN
             SET @holdfast_completion = @@completion_type, completion_type = 2;
         END IF;
@@ -763,20 +924,45 @@ END
 -- `uses`, and 10 of its database's checksum. Its permission is an entry [TAG,DIGESTS] in @holdfast_passed. @holdfast_saved
 -- names the call that has set the savepoint, and the scopes that were open then.
 
+-- Tells whether a record's row still has the write of its call, and perhaps those of later calls on this connection. A plain
+-- read would open the snapshot. The row of a lost lock may have another holder, so this does not wait.
+CREATE PROCEDURE IF NOT EXISTS holdfast_check_record(record VARBINARY(93), OUT is_kept BOOLEAN)
+BEGIN
+    DECLARE CONTINUE HANDLER FOR 1178, 1305 BEGIN END; -- MariaDB refuses savepoints after a read of an Aria table
+
+    -- Debezium cannot parse SKIP LOCKED, so it is in a text. With a wait of 0, it would fail the transaction on MariaDB.
+    SET @holdfast_check = CONCAT(/*M! 'SET STATEMENT innodb_snapshot_isolation = OFF, innodb_lock_wait_timeout = 1 FOR ', */
+            'SELECT MAX(uses) INTO @holdfast_uses FROM holdfast_guards WHERE name = @holdfast_digest ',
+            IF(LOCATE('MariaDB', VERSION()), 'LOCK IN SHARE MODE', 'FOR SHARE'), ' SKIP LOCKED'),
+        @holdfast_digest = SUBSTR(record, 33, 32);
+    SAVEPOINT holdfast_probe;
+    PREPARE holdfast_check FROM @holdfast_check;
+    EXECUTE holdfast_check;
+    DEALLOCATE PREPARE holdfast_check;
+    BEGIN
+        DECLARE written BIGINT DEFAULT SUBSTR(record, 65, 19);
+        SET is_kept = ((@holdfast_uses ^ written) >> 26 & 4294967295 = 0 AND (@holdfast_uses - written) & 25165824 = 0) IS TRUE;
+    END;
+    ROLLBACK TO holdfast_probe; -- it frees the row, if the transaction has done nothing else
+END
+----
 -- Takes the permissions of these tags back. If it `proves`, it fails unless the first tag has kept its lock.
 CREATE PROCEDURE IF NOT EXISTS holdfast_end_work(tags LONGBLOB, proves INT)
+COMMENT 'revision 03'
 BEGIN
-    DECLARE next_tag INT DEFAULT LENGTH(tags) - 31;
-    DECLARE record VARBINARY(93);
+    DECLARE next_tag INT DEFAULT 1;
+    DECLARE record VARBINARY(93) DEFAULT SUBSTR(@holdfast_works, LOCATE(LEFT(tags, 32), @holdfast_works), 93);
     DECLARE is_kept BOOLEAN;
 
-    WHILE next_tag > 0 DO
+    WHILE next_tag + 31 <= LENGTH(tags) DO
         BEGIN
-            DECLARE of_record INT DEFAULT LOCATE(SUBSTR(tags, next_tag, 32), @holdfast_works);
             DECLARE of_entry INT DEFAULT LOCATE(CONCAT(_binary'[', SUBSTR(tags, next_tag, 32)), @holdfast_passed);
-            SET record = SUBSTR(@holdfast_works, of_record, 93), next_tag = next_tag - 33,
-                @holdfast_works = NULLIF(INSERT(@holdfast_works, of_record, 93, LEFT(X'00', 0)), LEFT(X'00', 0));
+            SET @holdfast_works = NULLIF(INSERT(@holdfast_works, LOCATE(SUBSTR(tags, next_tag, 32), @holdfast_works), 93, LEFT(X'00', 0)), LEFT(X'00', 0)),
+                next_tag = next_tag + 33;
             IF of_entry THEN
+                IF @holdfast_is_indexed THEN
+                    CALL holdfast_index(SUBSTR(@holdfast_passed, of_entry + 1, 32), SUBSTRING_INDEX(SUBSTR(@holdfast_passed, of_entry + 34), _binary']', 1), FALSE);
+                END IF;
                 SET @holdfast_passed = NULLIF(CONCAT(LEFT(@holdfast_passed, of_entry - 1),
                     SUBSTR(@holdfast_passed, LOCATE(_binary']', @holdfast_passed, of_entry) + 1)), LEFT(X'00', 0));
             END IF;
@@ -801,14 +987,9 @@ BEGIN
             SET is_kept = TRUE;
         END;
     END IF;
-    IF proves AND is_kept IS NULL AND LENGTH(record) = 93 THEN
+    IF proves AND is_kept IS NULL AND SUBSTR(record, 84) = CRC32(DATABASE()) THEN
         BEGIN
-            -- The row must have this call's write, and perhaps those of later calls on this connection.
-            DECLARE written BIGINT DEFAULT SUBSTR(record, 65, 19);
-            DECLARE digest VARBINARY(32) DEFAULT SUBSTR(record, 33, 32);
-            DECLARE EXIT HANDLER FOR 1568
-                SELECT COUNT(*) AND SUBSTR(record, 84) = CRC32(DATABASE()) INTO is_kept FROM holdfast_guards
-                WHERE name = digest AND (uses ^ written) >> 26 & 4294967295 = 0 AND (uses - written) & 25165824 = 0;
+            DECLARE EXIT HANDLER FOR 1568 CALL holdfast_check_record(record, is_kept);
             SET TRANSACTION READ WRITE; -- it fails inside a transaction
             ROLLBACK AND NO CHAIN NO RELEASE;
         END;
@@ -824,31 +1005,70 @@ BEGIN
     END IF;
 END
 ----
--- Locks the rows, and signs them as holdfast_join does. It makes their stamps stale, except for those of this transaction.
-CREATE PROCEDURE IF NOT EXISTS holdfast_begin_work(tag VARBINARY(255), digests LONGBLOB, stamps LONGBLOB, wait_ms BIGINT, permits INT)
-COMMENT 'revision 02'
+-- Waits until the name's row is locked, or until this connection has the name's turnstile, a named lock.
+--
+-- If the transaction that has inserted a name's row rolls back, InnoDB gives gap locks to all that wait with an INSERT, and
+-- they deadlock. So only the caller that has the turnstile waits in that way. The others wait here, with FOR UPDATE.
+-- Unlike a wait for the turnstile, that shows them to InnoDB's search for deadlocks.
+CREATE PROCEDURE IF NOT EXISTS holdfast_await_turn(digest VARBINARY(32), deadline DATETIME(3))
+waiting: BEGIN
+    DECLARE wait_ms, has_row, inserter, last_inserter, misses BIGINT DEFAULT 0;
+    DECLARE CONTINUE HANDLER FOR 1178, 1305 BEGIN END; -- MariaDB refuses savepoints after a read of an Aria table
+
+    SAVEPOINT holdfast_waiting;
+    REPEAT
+        -- The pause lets an INSERT finish, because FOR UPDATE would lock the gap of a missing row.
+        SET wait_ms = SLEEP(0.005) + TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(3), deadline) DIV 1000,
+            innodb_lock_wait_timeout = CAST(IF(wait_ms > 0, LEAST(CEIL(wait_ms / 1000), 100000000),
+                                               1 /*M! - IS_FREE_LOCK(CONCAT('holdfast_prune_', CRC32(DATABASE()))) */) AS UNSIGNED);
+        IF GET_LOCK(@holdfast_turnstile, 0) THEN
+            LEAVE waiting;
+        END IF;
+        /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
+        SELECT COUNT(*) INTO has_row FROM holdfast_guards WHERE name = digest FOR UPDATE;
+        IF has_row THEN
+            LEAVE waiting;
+        END IF;
+        -- READ COMMITTED has taken no gap lock. At a higher level this frees it, if the transaction has done nothing else.
+        ROLLBACK TO holdfast_waiting;
+        SET inserter = IS_USED_LOCK(@holdfast_turnstile), misses = IF(inserter = last_inserter, misses + 1, 0), last_inserter = inserter;
+    UNTIL wait_ms <= 0 OR misses = 100 END REPEAT; -- the inserter may be waiting for this very transaction
+END
+----
+-- Repairs the session after an error of holdfast_begin_work, and raises a clearer one if there is any.
+CREATE PROCEDURE IF NOT EXISTS holdfast_explain_lock(failure INT)
 BEGIN
-    DECLARE deadline DATETIME(3) DEFAULT UTC_TIMESTAMP(3) + INTERVAL LEAST(wait_ms, 100000000000) * 1000 MICROSECOND;
+    CALL holdfast_end_work('-', 0);
+    IF failure = 1020 THEN
+        CALL holdfast_refuse_snapshot();
+    ELSEIF failure IN (1205, 1213) AND @@autocommit THEN
+        BEGIN
+            DECLARE EXIT HANDLER FOR 31004 START TRANSACTION READ ONLY; -- so that a statement on its way cannot commit by itself
+            DECLARE EXIT HANDLER FOR 1178 BEGIN END; -- the transaction is open, and has read an Aria table
+            CALL holdfast_need_transaction();
+        END;
+    END IF;
+    IF failure = 1205 AND @@innodb_rollback_on_timeout THEN
+        CALL holdfast_refuse('LK008', 'the server has rolled this transaction back while it waited for another; retry it');
+    ELSEIF failure = 1205 THEN
+        CALL holdfast_refuse_timeout();
+    END IF;
+END
+----
+-- Locks the rows, and signs them as holdfast_join does. It makes their stamps stale, except for those of this transaction:
+-- the highest id with the same fence and time refuses the last holder from a store, and admits all later ones.
+CREATE PROCEDURE IF NOT EXISTS holdfast_begin_work(tag VARBINARY(255), digests LONGBLOB, stamps LONGBLOB, wait_ms BIGINT, permits INT)
+COMMENT 'revision 03'
+BEGIN
+    DECLARE began DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
+    DECLARE signature BIGINT DEFAULT (CONNECTION_ID() ^ CRC32(CONCAT(@@hostname, @@port))) & 4294967295;
     DECLARE next_digest INT DEFAULT 1;
+    DECLARE left_ms BIGINT DEFAULT wait_ms;
+    DECLARE step, written BIGINT;
     DECLARE digest VARBINARY(32);
-    DECLARE seen, written, failure BIGINT;
     DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN
-        GET DIAGNOSTICS CONDITION 1 failure = MYSQL_ERRNO;
-        CALL holdfast_end_work('-', 0);
-        IF failure IN (1020, 1205, 1213) AND @@autocommit THEN
-            BEGIN
-                DECLARE EXIT HANDLER FOR 31004 START TRANSACTION READ ONLY; -- so that a statement on its way cannot commit by itself
-                DECLARE EXIT HANDLER FOR 1178 BEGIN END; -- the transaction is open, and has read an Aria table
-                CALL holdfast_need_transaction();
-            END;
-        END IF;
-        IF failure = 1020 THEN -- MariaDB may notice an old snapshot by itself
-            CALL holdfast_refuse('LK008', 'the snapshot of this transaction has missed a holder of the lock; retry with the lock before any read');
-        ELSEIF failure = 1205 AND @@innodb_rollback_on_timeout THEN
-            CALL holdfast_refuse('LK008', 'the server has rolled this transaction back while it waited for another; retry it');
-        ELSEIF failure = 1205 THEN
-            CALL holdfast_refuse_timeout();
-        END IF;
+        GET DIAGNOSTICS CONDITION 1 written = MYSQL_ERRNO;
+        CALL holdfast_explain_lock(written);
         RESIGNAL;
     END;
 
@@ -857,82 +1077,66 @@ BEGIN
     ELSEIF @holdfast_session_wait IS NOT NULL THEN
         CALL holdfast_end_work('-', 0);
     END IF;
-    IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
-        CALL holdfast_need_transaction();
-    END IF;
-    SET stamps = CONCAT_WS(_binary',', stamps, @holdfast_passed, @holdfast_works), @holdfast_session_wait = @@innodb_lock_wait_timeout;
-
-    -- All rows are locked before the first read, which may fix the snapshot.
-    -- If the transaction that has inserted a name's row rolls back, InnoDB gives gap locks to all that wait with an INSERT,
-    -- and they deadlock. So only the caller that has the name's turnstile, a named lock, waits in that way. The others wait
-    -- with FOR UPDATE. Unlike a wait for the turnstile, that shows them to InnoDB's search for deadlocks.
-    REPEAT
-        locking: BEGIN
-            DECLARE has_turn BOOLEAN;
-            DECLARE CONTINUE HANDLER FOR 1105, 1235 BEGIN END; -- Galera may refuse named locks
-            SET digest = SUBSTR(digests, next_digest, 32), next_digest = next_digest + 33,
-                @holdfast_turnstile = CONCAT('holdfast_', CRC32(DATABASE()), '_', HEX(UNHEX(digest))),
-                innodb_lock_wait_timeout = CAST(IF(wait_ms > 0, LEAST(CEIL(wait_ms / 1000), 100000000),
-                                                   1 /*M! - IS_FREE_LOCK(CONCAT('holdfast_prune_', CRC32(DATABASE()))) */) AS UNSIGNED);
-            SET has_turn = GET_LOCK(@holdfast_turnstile, 0);
-            IF NOT has_turn AND (LOCATE(digest, stamps) > 0) IS NOT TRUE THEN -- a holder that re-enters need not pause
-                waiting: BEGIN
-                    DECLARE has_row, inserter, last_inserter, misses BIGINT DEFAULT 0;
-                    DECLARE CONTINUE HANDLER FOR 1178, 1305 BEGIN END; -- MariaDB refuses savepoints after a read of an Aria table
-                    SAVEPOINT holdfast_waiting;
-                    REPEAT
-                        -- The pause lets an INSERT finish, because FOR UPDATE would lock the gap of a missing row.
-                        SET wait_ms = SLEEP(0.005) + TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(3), deadline) DIV 1000,
-                            innodb_lock_wait_timeout = CAST(IF(wait_ms > 0, LEAST(CEIL(wait_ms / 1000), 100000000),
-                                                               1 /*M! - IS_FREE_LOCK(CONCAT('holdfast_prune_', CRC32(DATABASE()))) */) AS UNSIGNED);
-                        IF GET_LOCK(@holdfast_turnstile, 0) THEN
-                            LEAVE waiting;
-                        END IF;
-                        SELECT COUNT(*) INTO has_row FROM holdfast_guards WHERE name = digest FOR UPDATE;
-                        IF has_row THEN
-                            LEAVE locking;
-                        END IF;
-                        -- READ COMMITTED has taken no gap lock. At a higher level this frees it, if the transaction has done nothing else.
-                        ROLLBACK TO holdfast_waiting;
-                        SET inserter = IS_USED_LOCK(@holdfast_turnstile), misses = IF(inserter = last_inserter, misses + 1, 0), last_inserter = inserter;
-                    UNTIL wait_ms <= 0 OR misses = 100 END REPEAT; -- the inserter may be waiting for this very transaction
-                END;
-            END IF;
-            INSERT INTO holdfast_guards VALUES (digest, LEFT(X'00', 0), 0, 0) ON DUPLICATE KEY UPDATE uses = uses;
-            SET has_turn = IF(has_turn IS NULL, NULL, RELEASE_LOCK(@holdfast_turnstile));
-        END;
-        IF next_digest < LENGTH(digests) THEN
-            SET wait_ms = TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(3), deadline) DIV 1000;
-            -- MySQL would wait up to a second for each further name. Free names pass, because each may take 3 ms.
-            IF wait_ms < -1000 - 3 * (next_digest DIV 33) THEN
-                SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1205;
-            END IF;
+    CALL holdfast_probe(LENGTH(digests) > 32);
+    IF @holdfast_passed IS NOT NULL OR @holdfast_works IS NOT NULL THEN
+        SET stamps = CONCAT_WS(_binary',', stamps, @holdfast_passed, @holdfast_works);
+        -- A library may have rolled back under an earlier call, which then could not end.
+        IF tag <> '-' AND SUBSTR(@holdfast_works, 84, 10) = CRC32(DATABASE()) THEN
+            CALL holdfast_check_record(LEFT(@holdfast_works, 93), written);
+            SET @holdfast_works = IF(written, @holdfast_works, NULL);
         END IF;
-    UNTIL next_digest > LENGTH(digests) END REPEAT;
-    SET innodb_lock_wait_timeout = CAST(@holdfast_session_wait AS UNSIGNED), @holdfast_session_wait = NULL;
-
-    -- A library may have rolled back under an earlier call, which then could not end.
-    IF SUBSTR(@holdfast_works, 84, 10) = CRC32(DATABASE()) THEN
-        SET digest = SUBSTR(@holdfast_works, 33, 32), written = SUBSTR(@holdfast_works, 65, 19);
-        SELECT COUNT(*) INTO seen FROM holdfast_guards
-        WHERE name = digest AND (uses ^ written) >> 26 & 4294967295 = 0 AND (uses - written) & 25165824 = 0;
-        SET @holdfast_works = IF(seen, @holdfast_works, NULL);
     END IF;
-    REPEAT
-        SET next_digest = next_digest - 33, digest = SUBSTR(digests, next_digest, 32), seen = NULL;
-        SELECT uses INTO seen FROM holdfast_guards WHERE name = digest;
-        -- A record's first lock adds half of the count's range. After a rollback, no later write then looks like its own.
-        SET written = (((seen >> 58) + 1) MOD 31) << 58 | ((CONNECTION_ID() ^ CRC32(CONCAT(@@hostname, @@port))) & 4294967295) << 26
-                      | ((seen + IF(next_digest > 1 OR tag = '-' OR LOCATE(digest, @holdfast_works), 1, 16777217)) & 33554431);
-        -- The highest id with the same fence and time refuses the last holder from a store, and admits all later ones.
+    -- A record's first lock adds half of the count's range. After a rollback, no later write then looks like its own.
+    SET step = IF(tag = '-' OR LOCATE(LEFT(digests, 32), @holdfast_works), 1, 16777217), @holdfast_session_wait = @@innodb_lock_wait_timeout;
+
+    -- All rows are locked before the check of the snapshot, which on MySQL may open one.
+    locking: LOOP
+        BEGIN
+            DECLARE CONTINUE HANDLER FOR 1105, 1235 BEGIN END; -- Galera may refuse named locks
+            SET digest = SUBSTR(digests, next_digest, 32), @holdfast_turnstile = CONCAT('holdfast_', CRC32(DATABASE()), '_', HEX(UNHEX(digest))),
+                innodb_lock_wait_timeout = CAST(IF(left_ms > 0, LEAST(CEIL(left_ms / 1000), 100000000),
+                                                   1 /*M! - IS_FREE_LOCK(CONCAT('holdfast_prune_', CRC32(DATABASE()))) */) AS UNSIGNED);
+            IF NOT GET_LOCK(@holdfast_turnstile, 0) AND (LOCATE(digest, stamps) > 0) IS NOT TRUE THEN -- a holder that re-enters need not pause
+                CALL holdfast_await_turn(digest, began + INTERVAL LEAST(wait_ms, 100000000000) * 1000 MICROSECOND);
+            END IF;
+            IF @holdfast_snapshot = 'none' AND LENGTH(digests) = 32 THEN -- nothing is left to check or to wait for
+                /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
+                INSERT INTO holdfast_guards VALUES (digest, LEFT(X'00', 0), UNIX_TIMESTAMP(), 1 << 58 | signature << 26 | step) ON DUPLICATE KEY UPDATE
+                    stamp = IF(LENGTH(stamp) = 0 OR LOCATE(stamp, stamps) > 0, stamp, CONCAT(LEFT(stamp, 71), _binary'ffffffffffffffff')),
+                    used_s = UNIX_TIMESTAMP(), uses = (((uses >> 58) + 1) MOD 31) << 58 | signature << 26 | ((uses + step) & 33554431);
+                SELECT uses, 0 INTO written, next_digest FROM holdfast_guards WHERE name = digest FOR UPDATE;
+            ELSE
+                /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
+                INSERT INTO holdfast_guards VALUES (digest, LEFT(X'00', 0), 0, 0) ON DUPLICATE KEY UPDATE uses = uses;
+            END IF;
+            DO RELEASE_LOCK(@holdfast_turnstile);
+        END;
+        IF next_digest + 33 > LENGTH(digests) THEN
+            LEAVE locking;
+        END IF;
+        SET next_digest = next_digest + 33, left_ms = wait_ms - TIMESTAMPDIFF(MICROSECOND, began, UTC_TIMESTAMP(3)) DIV 1000;
+        -- MySQL would wait up to a second for each further name. Free names pass, because each may take 3 ms.
+        IF left_ms < -1000 - 3 * (next_digest DIV 33) THEN
+            SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1205;
+        END IF;
+    END LOOP;
+    signing: WHILE next_digest > 0 DO -- from the last name to the first
+        /*M! SET STATEMENT innodb_snapshot_isolation = ON FOR */
+        SELECT uses INTO written FROM holdfast_guards WHERE name = digest FOR UPDATE;
+        IF /*M! FALSE AND */ @holdfast_snapshot <> 'none' AND written >> 26 & 4294967295 <> signature AND written > 0 THEN
+            CALL holdfast_check_snapshot(digest, written, began, wait_ms);
+        END IF;
+        SET written = (((written >> 58) + 1) MOD 31) << 58 | signature << 26 | ((written + IF(next_digest = 1, step, 1)) & 33554431);
         UPDATE holdfast_guards
         SET stamp = IF(LENGTH(stamp) = 0 OR LOCATE(stamp, stamps) > 0, stamp, CONCAT(LEFT(stamp, 71), _binary'ffffffffffffffff')),
             used_s = UNIX_TIMESTAMP(), uses = written
-        WHERE name = digest AND uses = seen;
-        IF ROW_COUNT() <> 1 THEN
-            SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1020;
+        WHERE name = digest;
+        IF next_digest = 1 THEN
+            LEAVE signing;
         END IF;
-    UNTIL next_digest = 1 END REPEAT;
+        SET next_digest = next_digest - 33, digest = SUBSTR(digests, next_digest, 32);
+    END WHILE;
+    SET innodb_lock_wait_timeout = CAST(@holdfast_session_wait AS UNSIGNED), @holdfast_session_wait = NULL;
 
     IF tag <> '-' THEN
         IF @holdfast_works IS NULL THEN
@@ -948,7 +1152,11 @@ BEGIN
         SET @holdfast_works = CONCAT(COALESCE(@holdfast_works, LEFT(X'00', 0)), tag, digest,
                                      CONVERT(CONCAT(LPAD(written, 19, 0), LPAD(CRC32(DATABASE()), 10, 0)) USING ascii));
         IF permits THEN
-            SET @holdfast_passed = CONCAT(COALESCE(@holdfast_passed, LEFT(X'00', 0)), _binary'[', tag, _binary',', digests, _binary']');
+            SET @holdfast_is_indexed = IF(@holdfast_passed IS NULL, NULL, @holdfast_is_indexed),
+                @holdfast_passed = CONCAT(COALESCE(@holdfast_passed, LEFT(X'00', 0)), _binary'[', tag, _binary',', digests, _binary']');
+            IF LENGTH(@holdfast_passed) > 8192 THEN
+                CALL holdfast_index(tag, digests, TRUE);
+            END IF;
         END IF;
     END IF;
 END
@@ -1136,9 +1344,11 @@ SELECT COALESCE(REGEXP_REPLACE(CAST(JSON_ARRAYAGG(IF(is_outdated, CONCAT('(', na
                                '[^<>(),a-z0-9_]', LEFT('-', 0)), '-')
 FROM (SELECT CONVERT(routine_name USING ascii) AS name,
              CONCAT(routine_comment, '.') < 'revision 01' AND SUBSTR(routine_name, 10) IN (
-                 'guard', 'undo', 'open', 'confirm', 'end', 'lock')
+                 'undo', 'confirm', 'end', 'lock')
              OR CONCAT(routine_comment, '.') < 'revision 02' AND SUBSTR(routine_name, 10) IN (
-                 'check_schema', 'abort', 'take_over', 'end_silent', 'join', 'write_mark', 'begin', 'begin_work', 'close', 'prune') AS is_outdated
+                 'check_schema', 'abort', 'take_over', 'end_silent', 'close', 'prune')
+             OR CONCAT(routine_comment, '.') < 'revision 03' AND SUBSTR(routine_name, 10) IN (
+                 'silence', 'join', 'guard', 'write_mark', 'open', 'begin', 'end_work', 'begin_work') AS is_outdated
       FROM information_schema.routines
       WHERE routine_schema = DATABASE() AND routine_type = 'PROCEDURE' AND LEFT(routine_name, 9) = 'holdfast_'
       UNION ALL

@@ -103,10 +103,9 @@ async function join(session: Session, stamps: string[]): Promise<void> {
   }
 }
 
+/** All stamps go into one call, because a second call would open the snapshot. */
 async function joinOnMysql(session: Session, stamps: string[]): Promise<void> {
-  for (const stamp of stamps.toSorted()) {
-    await run(session, `CALL holdfast_join('${stamp}', ${DEFAULT_WAIT})`);
-  }
+  await run(session, `CALL holdfast_join('${stamps.toSorted().join()}', ${DEFAULT_WAIT})`);
 }
 
 /**

@@ -11,6 +11,10 @@
 ----
 \ir schema/refusals.sql
 ----
+\ir schema/snapshot.sql
+----
+\ir schema/permission.sql
+----
 \ir schema/take_over.sql
 ----
 \ir schema/guard.sql

@@ -14,6 +14,9 @@
 #define LARGE_STATEMENT (128u << 10)
 #define CALLS_PER_SWEEP 64
 
+/* The flags of holdfast_begin's last argument. */
+enum { RAISES_UNLESS_RUN = 1, HAS_NOT_READ = 4 };
+
 /* Otherwise the setting completion_type could begin another transaction, or close the connection. */
 #define AND_NOTHING_ELSE " AND NO CHAIN NO RELEASE"
 
@@ -48,7 +51,7 @@ static int open_scope(hf__scope *scope)
 {
     hf__routine_begin(scope, "CALL holdfast_begin");
     hf__routine_add_opening(scope);
-    hf__routine_add_flag(scope, true); /* each answer but "run" raises an error */
+    hf__routine_add_number(scope, RAISES_UNLESS_RUN | HAS_NOT_READ);
     int status = hf__routine_send(scope, begin_and_run);
     if (status == HF_RETRY || status == HF_BUSY)
         report_take_over(scope);
@@ -75,7 +78,7 @@ static int commit(hf__scope *scope)
 {
     hf__routine_begin(scope, "CALL holdfast_end");
     hf__routine_add_result(scope);
-    hf__routine_add_flag(scope, false); /* no witness, since no statement can come before the commit */
+    hf__routine_add_number(scope, 0); /* no witness, since no statement can come before the commit */
     int status = scope->sql.len < LARGE_STATEMENT ? HF_OK : check_size(scope->session, scope->sql.len);
     return status == HF_OK ? hf__routine_send(scope, run_and_commit) : status;
 }

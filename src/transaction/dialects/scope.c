@@ -50,9 +50,9 @@ void hf__routine_add_result(hf__scope *scope)
     add_bytes(&scope->sql, scope->result.bytes, scope->mark.key != NULL ? scope->result.len : 0);
 }
 
-void hf__routine_add_flag(hf__scope *scope, bool flag)
+void hf__routine_add_number(hf__scope *scope, int number)
 {
-    hf__buffer_print(&scope->sql, ", %s", flag ? "TRUE" : "FALSE");
+    hf__buffer_print(&scope->sql, ", %d", number);
 }
 
 int hf__routine_send(hf__scope *scope, hf__send_fn *send)

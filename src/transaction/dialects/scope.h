@@ -62,7 +62,7 @@ void hf__routine_begin(hf__scope *scope, const char *verb_and_name);
 void hf__routine_add_opening(hf__scope *scope);
 void hf__routine_add_key(hf__scope *scope);
 void hf__routine_add_result(hf__scope *scope);
-void hf__routine_add_flag(hf__scope *scope, bool flag);
+void hf__routine_add_number(hf__scope *scope, int number);
 int  hf__routine_send(hf__scope *scope, hf__send_fn *send);
 
 /* Acts on a state of the mark, such as "run" or "mismatch". */

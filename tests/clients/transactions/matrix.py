@@ -19,10 +19,11 @@ import holdfast
 import cases
 import faults
 import lock_faults
+import programs
 import progress
 import terms
 import transaction_lock
-from database import LAST_RELEASE, SERVERS, Database, serve
+from database import LAST_RELEASE, SERVERS, Database, connect, execute, serve
 from deployments import DEPLOYMENTS
 from escapes import ESCAPES
 from features import FEATURES
@@ -68,6 +69,8 @@ def parse_options():
     parser.add_argument("--own-tests", action="store_true", help="only the own tests of Go, Java and Node")
     parser.add_argument("--mysql", action="store_true", help="only on MySQL, which takes the place of MariaDB")
     parser.add_argument("--joined", action="store_true", help="the mistakes, with the forms that join a transaction")
+    parser.add_argument("--snapshot-isolation", action="store_true",
+                        help="only on MariaDB, with innodb_snapshot_isolation on, as it is from version 11.6")
     parser.add_argument("--take-over", type=int, default=0, metavar="SECONDS", help="turn take-over on in all cells")
     parser.add_argument("--rows", default="", metavar="PATTERN", help="only these rows, such as node/prisma/mariadb")
     parser.add_argument("--cells", default="", metavar="PATTERN", help="only these cells, such as kill-")
@@ -80,8 +83,8 @@ def parse_options():
 
 
 def is_chosen_row(options, language, library, server):
-    if options.mysql:
-        if server != "mysql":
+    if options.mysql or options.snapshot_isolation:
+        if server != ("mysql" if options.mysql else "mariadb"):
             return False
     elif (options.quick or options.own_tests) and server == "mysql":
         return False
@@ -112,7 +115,7 @@ def cells_of(bench):
     for name, function in (FEATURES | DEPLOYMENTS[bench.database.dialect]).items():
         yield "features", name, form, function
     yield from cases_of(bench)
-    for module in terms, faults, progress:
+    for module in terms, faults, progress, programs:
         yield from ((module.__name__, *cell) for cell in module.cells_of(bench))
     yield from (("lock", *cell) for cell in transaction_lock.cells_of(bench))
     # These come last, because the table stays protected.
@@ -215,7 +218,7 @@ def run_own_tests(options, urls, language):
 
 def jobs_of(options, urls, rows):
     """Yields each function with its arguments. The own tests come first, because they take longest."""
-    if not (options.joined or options.cells or (options.quick and options.mysql)):
+    if not (options.joined or options.cells or (options.quick and (options.mysql or options.snapshot_isolation))):
         for language in dict.fromkeys(language for language, _, _ in rows if (HERE / language / "test").exists()):
             yield run_own_tests, options, urls, language
     if options.own_tests:
@@ -261,6 +264,9 @@ def main():
         options.locks = stack.enter_context(holdfast.Store(options.store))
         servers = dict.fromkeys(server for _, _, server in rows)
         urls = {server: stack.enter_context(serve(options.build, server, folder)) for server in servers}
+        if options.snapshot_isolation:
+            with connect(urls["mariadb"]) as connection:
+                execute(connection, "SET GLOBAL innodb_snapshot_isolation = ON")
         pool = stack.enter_context(ThreadPoolExecutor(options.jobs))
         results = [pool.submit(*job) for job in jobs_of(options, urls, rows)]
         cells = [cell for result in results for cell in result.result()]

@@ -49,7 +49,7 @@ DAMAGE = {
     "mysql": [
         *ON_SERVERS,
         ("DROP PROCEDURE holdfast_close", "danger schema: .*lacks holdfast_close;"),
-        ("DROP PROCEDURE holdfast_join; CREATE PROCEDURE holdfast_join() COMMENT 'revision 02' BEGIN END",
+        ("DROP PROCEDURE holdfast_join; CREATE PROCEDURE holdfast_join() COMMENT 'revision 03' BEGIN END",
          "danger .*altered in holdfast_join;"),
         ("DROP PROCEDURE holdfast_silence; CREATE DEFINER = nobody PROCEDURE holdfast_silence(OUT s INT) BEGIN END",
          "danger rights: .*DEFINER"),

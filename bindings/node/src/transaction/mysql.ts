@@ -14,7 +14,7 @@ import type { Transactor } from './begin';
 import type { Ending, OuterScope } from './commit';
 
 /** The flags of holdfast_begin's last argument. */
-const [RAISES, CLOSES_AT_ROLLBACK] = [1, 2];
+const [RAISES, CLOSES_AT_ROLLBACK, HAS_NOT_READ] = [1, 2, 4];
 
 export class MysqlScope extends Scope implements OuterScope {
   readonly #needsWitness: boolean;
@@ -62,7 +62,8 @@ export class MysqlScope extends Scope implements OuterScope {
   /** A driver learns of a done key by an error, which saves a round trip. A library would log that error. */
   protected override async sendOpen(literals: string): Promise<Answer> {
     const raises = this.session.kind === 'driver';
-    const flags = (raises ? RAISES : 0) | (this.session.timesOut ? CLOSES_AT_ROLLBACK : 0);
+    const known = this.#needsWitness ? 0 : HAS_NOT_READ; // a library may have sent a query after its BEGIN
+    const flags = (raises ? RAISES : 0) | (this.session.timesOut ? CLOSES_AT_ROLLBACK : 0) | known;
     const connection = this.#needsWitness ? await connectionOf(this.session) : undefined;
     this.#stopWatching = connection && beforeEnd(connection, () => void tryToRun(connection, this.#endingPermission));
     try {

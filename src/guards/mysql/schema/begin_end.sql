@@ -46,6 +46,8 @@ END
 -- A cheaper holdfast_open, for a transaction that the caller has just begun, and rolls back after a refusal. If it
 -- `raises`, each answer but 'run' comes with the error LK006, so that only a repeated call needs to read the answer.
 -- Adding 2 to `raises` makes the server close the connection at a COMMIT or ROLLBACK before holdfast_end, as with holdfast_begin_work.
+-- Adding 4 says that the caller has sent BEGIN and no query since, and 8 that this call directly follows holdfast_begin_work.
+-- Either spares the guard its probe for a snapshot.
 --
 -- The triggers of protected tables look for a lock in @holdfast_passed, which has the nonce and the stamps. No rollback
 -- resets a variable, so a caller that does not reach holdfast_end must set it to NULL.
@@ -54,36 +56,35 @@ END
 CREATE PROCEDURE IF NOT EXISTS holdfast_begin(nonce VARBINARY(255), stamps LONGBLOB, hex_key LONGBLOB, digest VARBINARY(255),
                                               span_ms BIGINT, wait_ms BIGINT, raises BOOLEAN)
 SQL SECURITY INVOKER
-COMMENT 'revision 02'
+COMMENT 'revision 03'
 BEGIN
     DECLARE deadline DATETIME(3) DEFAULT UTC_TIMESTAMP(3) + INTERVAL LEAST(wait_ms, 100000000000) * 1000 MICROSECOND;
-    DECLARE next_stamp INT DEFAULT 1;
     DECLARE job VARBINARY(2048);
     DECLARE state LONGTEXT CHARACTER SET ascii DEFAULT 'run';
     -- A refused guard has locked its row without signing it, so nobody could take over if the caller died now.
     DECLARE EXIT HANDLER FOR 31001, 31002, 31005, 31008 BEGIN ROLLBACK AND NO CHAIN NO RELEASE; START TRANSACTION READ ONLY; RESIGNAL; END;
 
-    SET @holdfast_passed = NULL, @holdfast_works = NULL, @holdfast_answer = NULL;
+    SET @holdfast_passed = NULL, @holdfast_works = NULL, @holdfast_answer = NULL, @holdfast_is_indexed = NULL;
     IF (LENGTH(nonce) = 32 AND UNHEX(nonce) IS NOT NULL AND LENGTH(stamps) > 0 AND LENGTH(hex_key) > 0 AND (stamps <> '-' OR hex_key <> '-')
         AND wait_ms >= 0) IS NOT TRUE THEN
         CALL holdfast_refuse('LK003', 'pass a nonce of 32 hexadecimal digits, stamps or a key, and a wait_ms of 0 or more');
     ELSEIF stamps = '-' AND @@autocommit /*M! AND NOT @@in_transaction */ THEN
         CALL holdfast_need_transaction();
+    ELSEIF raises & 12 THEN
+        SET @holdfast_snapshot = IF(raises & 4 OR @holdfast_snapshot = 'none', 'none', 'possible');
     END IF;
 
-    WHILE stamps <> '-' AND next_stamp <= LENGTH(stamps) DO
+    IF stamps <> '-' THEN
         BEGIN
-            DECLARE mine VARBINARY(88) DEFAULT SUBSTRING_INDEX(SUBSTR(stamps, next_stamp, 88), ',', 1);
             DECLARE EXIT HANDLER FOR 1205 waiting: BEGIN
                 DECLARE ended, message VARCHAR(255) CHARACTER SET utf8mb4;
                 -- A rollback loses the place in the queue, so by default this first waits for the rest of the silence.
-                -- Without a setting, holdfast_silence reads no row, and so does not fix the snapshot.
                 BEGIN
                     DECLARE silence_s INT;
                     DECLARE EXIT HANDLER FOR 1205, 1370 BEGIN END;
                     CALL holdfast_silence(silence_s);
                     IF silence_s = 0 AND UTC_TIMESTAMP(3) < deadline AND NOT @@innodb_rollback_on_timeout THEN
-                        CALL holdfast_join(mine, LEAST(TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(3), deadline) DIV 1000, 4000));
+                        CALL holdfast_join(CONCAT(_binary'+', stamps), LEAST(TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(3), deadline) DIV 1000, 4000));
                         LEAVE waiting;
                     END IF;
                 END;
@@ -104,15 +105,14 @@ BEGIN
                     BEGIN
                         DECLARE EXIT HANDLER FOR 1205 BEGIN END;
                         START TRANSACTION READ WRITE;
-                        CALL holdfast_join(mine, 1000);
+                        CALL holdfast_join(stamps, 1000);
                         CALL holdfast_refuse('LK008', LEFT(COALESCE(ended, 'this transaction has waited for another; begin it again'), 112));
                     END;
                 END LOOP;
             END;
-            CALL holdfast_join(mine, LEAST(wait_ms, 1000));
+            CALL holdfast_join(IF(raises & 12, CONCAT(_binary'+', stamps), stamps), LEAST(wait_ms, 1000));
         END;
-        SET next_stamp = next_stamp + 88; -- after a stamp of 87 characters, and its comma
-    END WHILE;
+    END IF;
     IF hex_key <> '-' THEN
         CALL holdfast_write_mark(nonce, hex_key, digest, span_ms, TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(3), deadline) DIV 1000, job, state);
     END IF;
@@ -121,6 +121,12 @@ BEGIN
     IF state = 'run' THEN
         SAVEPOINT holdfast_begun;
         SET @holdfast_passed = CONCAT(nonce, stamps), @holdfast_mark = job, @holdfast_scopes = LEFT(X'00', 0);
+        IF LENGTH(stamps) > 8192 THEN
+            BEGIN
+                DECLARE EXIT HANDLER FOR 1370 BEGIN END; -- the triggers do without the index
+                CALL holdfast_index(nonce, stamps, TRUE);
+            END;
+        END IF;
         IF raises & 2 AND @holdfast_completion IS NULL THEN
             SET @holdfast_completion = @@completion_type, completion_type = 2;
         END IF;

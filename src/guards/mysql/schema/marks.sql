@@ -5,7 +5,7 @@
 -- as on PostgreSQL, unless a stored mark has the key itself.
 CREATE PROCEDURE IF NOT EXISTS holdfast_write_mark(nonce CHAR(32) CHARACTER SET ascii, hex_key LONGBLOB, digest LONGBLOB, span_ms BIGINT,
                                                    wait_ms BIGINT, OUT job VARBINARY(2048), OUT state LONGTEXT CHARACTER SET ascii)
-COMMENT 'revision 02'
+COMMENT 'revision 03'
 BEGIN
     DECLARE called_at DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
     DECLARE own_wait BIGINT DEFAULT @@innodb_lock_wait_timeout;
@@ -24,17 +24,24 @@ BEGIN
         DECLARE CONTINUE HANDLER FOR 1300, 1366, 1977, 3854 BEGIN END; -- the servers' errors for bytes that are not UTF-8
         SET is_plain = CAST(CONVERT(CONVERT(CONVERT(job USING utf8mb4) USING utf32) USING utf8mb4) AS BINARY) <=> job;
     END;
+    SET innodb_lock_wait_timeout = CAST(IF(wait_ms > 0, LEAST(CEIL(wait_ms / 1000), 100000000),
+                                           1 /*M! - IS_FREE_LOCK(CONCAT('holdfast_prune_', CRC32(DATABASE()))) */) AS UNSIGNED);
     IF is_plain AND LOCATE(X'00', job) THEN
-        SELECT COUNT(*) INTO is_plain FROM holdfast_done WHERE name = job;
+        -- A plain read would open the snapshot, and a locking one would lock the gap of a missing row.
+        /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
+        INSERT INTO holdfast_done VALUES (job, open_request, NULL, 0, called_at) ON DUPLICATE KEY UPDATE keep_ms = keep_ms;
+        /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
+        DELETE FROM holdfast_done WHERE name = job AND request = open_request;
+        SET is_plain = ROW_COUNT() = 0;
     END IF;
     IF is_plain IS NOT TRUE THEN
         SET job = CONCAT(_ascii'#holdfast-sha256-', CONVERT(SHA2(job, 256) USING ascii));
     END IF;
 
-    SET innodb_lock_wait_timeout = CAST(IF(wait_ms > 0, LEAST(CEIL(wait_ms / 1000), 100000000),
-                                           1 /*M! - IS_FREE_LOCK(CONCAT('holdfast_prune_', CRC32(DATABASE()))) */) AS UNSIGNED);
+    /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
     INSERT INTO holdfast_done VALUES (job, LEFT(X'00', 0), NULL, 0, called_at) ON DUPLICATE KEY UPDATE keep_ms = keep_ms;
     SET innodb_lock_wait_timeout = own_wait;
+    /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
     UPDATE holdfast_done
     SET request = open_request, result = LEFT(X'00', 0), keep_ms = span_ms,
         expires_at = UTC_TIMESTAMP(3) + INTERVAL span_ms * 1000 MICROSECOND
@@ -42,6 +49,7 @@ BEGIN
     IF ROW_COUNT() = 1 THEN
         SET state = 'run';
     ELSE
+        /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
         SELECT CASE WHEN LEFT(request, 15) = '#holdfast-open-' THEN 'unfinished'
                     WHEN request <> digest THEN 'mismatch'
                     WHEN result IS NULL THEN 'bare'

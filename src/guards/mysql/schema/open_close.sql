@@ -85,17 +85,16 @@ END
 ----
 -- Guards the stamps, in the given order, and opens the key's mark; '-' stands for none. It sets @holdfast_answer to
 -- 'hf1:NONCE:' and a state of holdfast_write_mark. Only 'run' opens a scope, which holdfast_close must close before the
--- commit. A refusal leaves the transaction as it was.
+-- commit. A refusal leaves the transaction as it was, unless the server has rolled that back.
 --
 -- @holdfast_scopes lists the open scopes, innermost first. Each has one byte of flags, and 64 digits of a hash. The low three
 -- bits are its savepoint's slot. 8 means that it has no savepoint, and 64 that its mark is named by the key's digest.
 CREATE PROCEDURE IF NOT EXISTS holdfast_open(nonce LONGTEXT CHARACTER SET ascii, stamps LONGTEXT CHARACTER SET utf8mb4 COLLATE utf8mb4_bin,
     hex_key LONGTEXT CHARACTER SET ascii, digest LONGTEXT CHARACTER SET ascii, span_ms BIGINT, wait_ms BIGINT)
-COMMENT 'revision 01'
+COMMENT 'revision 03'
 BEGIN
     DECLARE began DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
     DECLARE slot INT DEFAULT (COALESCE(ASCII(@holdfast_scopes), 0) + 1) MOD 8;
-    DECLARE left_ms BIGINT DEFAULT wait_ms;
     DECLARE job VARBINARY(2048);
     DECLARE state LONGTEXT CHARACTER SET ascii DEFAULT 'run';
 
@@ -128,13 +127,12 @@ BEGIN
             END IF;
             RESIGNAL;
         END;
-        WHILE stamps <> '-' AND LENGTH(stamps) > 0 DO
-            CALL holdfast_join(SUBSTRING_INDEX(stamps, ',', 1), left_ms);
-            SET stamps = SUBSTR(stamps, 89); -- after a stamp of 87 characters, and its comma
-            SET left_ms = wait_ms - TIMESTAMPDIFF(MICROSECOND, began, UTC_TIMESTAMP(3)) DIV 1000;
-        END WHILE;
+        IF stamps <> '-' THEN
+            CALL holdfast_join(stamps, wait_ms);
+            SET wait_ms = wait_ms - TIMESTAMPDIFF(MICROSECOND, began, UTC_TIMESTAMP(3)) DIV 1000;
+        END IF;
         IF hex_key <> '-' THEN
-            CALL holdfast_write_mark(nonce, hex_key, digest, span_ms, left_ms, job, state);
+            CALL holdfast_write_mark(nonce, hex_key, digest, span_ms, wait_ms, job, state);
         END IF;
     END;
 

@@ -3,9 +3,11 @@
 -- The setting of take-over. 0 is the default: 5 seconds for the holder of a store's lock, whose loss a higher fence proves,
 -- and no take-over from the holder of a transaction lock, which may be healthy.
 CREATE PROCEDURE IF NOT EXISTS holdfast_silence(OUT silence_s INT)
+COMMENT 'revision 03'
 BEGIN
     DECLARE EXIT HANDLER FOR 1142, 1146 SET silence_s = 0;
     SELECT COALESCE(MAX(seconds), 0) INTO silence_s FROM holdfast_take_over;
+    SET @holdfast_snapshot = 'possible'; -- without the table, nothing was read
 END
 ----
 -- Raises the error for a transaction lock whose wait has ended. It reads no row, and so does not fix the transaction's snapshot.

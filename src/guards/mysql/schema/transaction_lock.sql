@@ -4,20 +4,45 @@
 -- `uses`, and 10 of its database's checksum. Its permission is an entry [TAG,DIGESTS] in @holdfast_passed. @holdfast_saved
 -- names the call that has set the savepoint, and the scopes that were open then.
 
+-- Tells whether a record's row still has the write of its call, and perhaps those of later calls on this connection. A plain
+-- read would open the snapshot. The row of a lost lock may have another holder, so this does not wait.
+CREATE PROCEDURE IF NOT EXISTS holdfast_check_record(record VARBINARY(93), OUT is_kept BOOLEAN)
+BEGIN
+    DECLARE CONTINUE HANDLER FOR 1178, 1305 BEGIN END; -- MariaDB refuses savepoints after a read of an Aria table
+
+    -- Debezium cannot parse SKIP LOCKED, so it is in a text. With a wait of 0, it would fail the transaction on MariaDB.
+    SET @holdfast_check = CONCAT(/*M! 'SET STATEMENT innodb_snapshot_isolation = OFF, innodb_lock_wait_timeout = 1 FOR ', */
+            'SELECT MAX(uses) INTO @holdfast_uses FROM holdfast_guards WHERE name = @holdfast_digest ',
+            IF(LOCATE('MariaDB', VERSION()), 'LOCK IN SHARE MODE', 'FOR SHARE'), ' SKIP LOCKED'),
+        @holdfast_digest = SUBSTR(record, 33, 32);
+    SAVEPOINT holdfast_probe;
+    PREPARE holdfast_check FROM @holdfast_check;
+    EXECUTE holdfast_check;
+    DEALLOCATE PREPARE holdfast_check;
+    BEGIN
+        DECLARE written BIGINT DEFAULT SUBSTR(record, 65, 19);
+        SET is_kept = ((@holdfast_uses ^ written) >> 26 & 4294967295 = 0 AND (@holdfast_uses - written) & 25165824 = 0) IS TRUE;
+    END;
+    ROLLBACK TO holdfast_probe; -- it frees the row, if the transaction has done nothing else
+END
+----
 -- Takes the permissions of these tags back. If it `proves`, it fails unless the first tag has kept its lock.
 CREATE PROCEDURE IF NOT EXISTS holdfast_end_work(tags LONGBLOB, proves INT)
+COMMENT 'revision 03'
 BEGIN
-    DECLARE next_tag INT DEFAULT LENGTH(tags) - 31;
-    DECLARE record VARBINARY(93);
+    DECLARE next_tag INT DEFAULT 1;
+    DECLARE record VARBINARY(93) DEFAULT SUBSTR(@holdfast_works, LOCATE(LEFT(tags, 32), @holdfast_works), 93);
     DECLARE is_kept BOOLEAN;
 
-    WHILE next_tag > 0 DO
+    WHILE next_tag + 31 <= LENGTH(tags) DO
         BEGIN
-            DECLARE of_record INT DEFAULT LOCATE(SUBSTR(tags, next_tag, 32), @holdfast_works);
             DECLARE of_entry INT DEFAULT LOCATE(CONCAT(_binary'[', SUBSTR(tags, next_tag, 32)), @holdfast_passed);
-            SET record = SUBSTR(@holdfast_works, of_record, 93), next_tag = next_tag - 33,
-                @holdfast_works = NULLIF(INSERT(@holdfast_works, of_record, 93, LEFT(X'00', 0)), LEFT(X'00', 0));
+            SET @holdfast_works = NULLIF(INSERT(@holdfast_works, LOCATE(SUBSTR(tags, next_tag, 32), @holdfast_works), 93, LEFT(X'00', 0)), LEFT(X'00', 0)),
+                next_tag = next_tag + 33;
             IF of_entry THEN
+                IF @holdfast_is_indexed THEN
+                    CALL holdfast_index(SUBSTR(@holdfast_passed, of_entry + 1, 32), SUBSTRING_INDEX(SUBSTR(@holdfast_passed, of_entry + 34), _binary']', 1), FALSE);
+                END IF;
                 SET @holdfast_passed = NULLIF(CONCAT(LEFT(@holdfast_passed, of_entry - 1),
                     SUBSTR(@holdfast_passed, LOCATE(_binary']', @holdfast_passed, of_entry) + 1)), LEFT(X'00', 0));
             END IF;
@@ -42,14 +67,9 @@ BEGIN
             SET is_kept = TRUE;
         END;
     END IF;
-    IF proves AND is_kept IS NULL AND LENGTH(record) = 93 THEN
+    IF proves AND is_kept IS NULL AND SUBSTR(record, 84) = CRC32(DATABASE()) THEN
         BEGIN
-            -- The row must have this call's write, and perhaps those of later calls on this connection.
-            DECLARE written BIGINT DEFAULT SUBSTR(record, 65, 19);
-            DECLARE digest VARBINARY(32) DEFAULT SUBSTR(record, 33, 32);
-            DECLARE EXIT HANDLER FOR 1568
-                SELECT COUNT(*) AND SUBSTR(record, 84) = CRC32(DATABASE()) INTO is_kept FROM holdfast_guards
-                WHERE name = digest AND (uses ^ written) >> 26 & 4294967295 = 0 AND (uses - written) & 25165824 = 0;
+            DECLARE EXIT HANDLER FOR 1568 CALL holdfast_check_record(record, is_kept);
             SET TRANSACTION READ WRITE; -- it fails inside a transaction
             ROLLBACK AND NO CHAIN NO RELEASE;
         END;
@@ -65,31 +85,70 @@ BEGIN
     END IF;
 END
 ----
--- Locks the rows, and signs them as holdfast_join does. It makes their stamps stale, except for those of this transaction.
-CREATE PROCEDURE IF NOT EXISTS holdfast_begin_work(tag VARBINARY(255), digests LONGBLOB, stamps LONGBLOB, wait_ms BIGINT, permits INT)
-COMMENT 'revision 02'
+-- Waits until the name's row is locked, or until this connection has the name's turnstile, a named lock.
+--
+-- If the transaction that has inserted a name's row rolls back, InnoDB gives gap locks to all that wait with an INSERT, and
+-- they deadlock. So only the caller that has the turnstile waits in that way. The others wait here, with FOR UPDATE.
+-- Unlike a wait for the turnstile, that shows them to InnoDB's search for deadlocks.
+CREATE PROCEDURE IF NOT EXISTS holdfast_await_turn(digest VARBINARY(32), deadline DATETIME(3))
+waiting: BEGIN
+    DECLARE wait_ms, has_row, inserter, last_inserter, misses BIGINT DEFAULT 0;
+    DECLARE CONTINUE HANDLER FOR 1178, 1305 BEGIN END; -- MariaDB refuses savepoints after a read of an Aria table
+
+    SAVEPOINT holdfast_waiting;
+    REPEAT
+        -- The pause lets an INSERT finish, because FOR UPDATE would lock the gap of a missing row.
+        SET wait_ms = SLEEP(0.005) + TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(3), deadline) DIV 1000,
+            innodb_lock_wait_timeout = CAST(IF(wait_ms > 0, LEAST(CEIL(wait_ms / 1000), 100000000),
+                                               1 /*M! - IS_FREE_LOCK(CONCAT('holdfast_prune_', CRC32(DATABASE()))) */) AS UNSIGNED);
+        IF GET_LOCK(@holdfast_turnstile, 0) THEN
+            LEAVE waiting;
+        END IF;
+        /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
+        SELECT COUNT(*) INTO has_row FROM holdfast_guards WHERE name = digest FOR UPDATE;
+        IF has_row THEN
+            LEAVE waiting;
+        END IF;
+        -- READ COMMITTED has taken no gap lock. At a higher level this frees it, if the transaction has done nothing else.
+        ROLLBACK TO holdfast_waiting;
+        SET inserter = IS_USED_LOCK(@holdfast_turnstile), misses = IF(inserter = last_inserter, misses + 1, 0), last_inserter = inserter;
+    UNTIL wait_ms <= 0 OR misses = 100 END REPEAT; -- the inserter may be waiting for this very transaction
+END
+----
+-- Repairs the session after an error of holdfast_begin_work, and raises a clearer one if there is any.
+CREATE PROCEDURE IF NOT EXISTS holdfast_explain_lock(failure INT)
 BEGIN
-    DECLARE deadline DATETIME(3) DEFAULT UTC_TIMESTAMP(3) + INTERVAL LEAST(wait_ms, 100000000000) * 1000 MICROSECOND;
+    CALL holdfast_end_work('-', 0);
+    IF failure = 1020 THEN
+        CALL holdfast_refuse_snapshot();
+    ELSEIF failure IN (1205, 1213) AND @@autocommit THEN
+        BEGIN
+            DECLARE EXIT HANDLER FOR 31004 START TRANSACTION READ ONLY; -- so that a statement on its way cannot commit by itself
+            DECLARE EXIT HANDLER FOR 1178 BEGIN END; -- the transaction is open, and has read an Aria table
+            CALL holdfast_need_transaction();
+        END;
+    END IF;
+    IF failure = 1205 AND @@innodb_rollback_on_timeout THEN
+        CALL holdfast_refuse('LK008', 'the server has rolled this transaction back while it waited for another; retry it');
+    ELSEIF failure = 1205 THEN
+        CALL holdfast_refuse_timeout();
+    END IF;
+END
+----
+-- Locks the rows, and signs them as holdfast_join does. It makes their stamps stale, except for those of this transaction:
+-- the highest id with the same fence and time refuses the last holder from a store, and admits all later ones.
+CREATE PROCEDURE IF NOT EXISTS holdfast_begin_work(tag VARBINARY(255), digests LONGBLOB, stamps LONGBLOB, wait_ms BIGINT, permits INT)
+COMMENT 'revision 03'
+BEGIN
+    DECLARE began DATETIME(3) DEFAULT UTC_TIMESTAMP(3);
+    DECLARE signature BIGINT DEFAULT (CONNECTION_ID() ^ CRC32(CONCAT(@@hostname, @@port))) & 4294967295;
     DECLARE next_digest INT DEFAULT 1;
+    DECLARE left_ms BIGINT DEFAULT wait_ms;
+    DECLARE step, written BIGINT;
     DECLARE digest VARBINARY(32);
-    DECLARE seen, written, failure BIGINT;
     DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN
-        GET DIAGNOSTICS CONDITION 1 failure = MYSQL_ERRNO;
-        CALL holdfast_end_work('-', 0);
-        IF failure IN (1020, 1205, 1213) AND @@autocommit THEN
-            BEGIN
-                DECLARE EXIT HANDLER FOR 31004 START TRANSACTION READ ONLY; -- so that a statement on its way cannot commit by itself
-                DECLARE EXIT HANDLER FOR 1178 BEGIN END; -- the transaction is open, and has read an Aria table
-                CALL holdfast_need_transaction();
-            END;
-        END IF;
-        IF failure = 1020 THEN -- MariaDB may notice an old snapshot by itself
-            CALL holdfast_refuse('LK008', 'the snapshot of this transaction has missed a holder of the lock; retry with the lock before any read');
-        ELSEIF failure = 1205 AND @@innodb_rollback_on_timeout THEN
-            CALL holdfast_refuse('LK008', 'the server has rolled this transaction back while it waited for another; retry it');
-        ELSEIF failure = 1205 THEN
-            CALL holdfast_refuse_timeout();
-        END IF;
+        GET DIAGNOSTICS CONDITION 1 written = MYSQL_ERRNO;
+        CALL holdfast_explain_lock(written);
         RESIGNAL;
     END;
 
@@ -98,82 +157,66 @@ BEGIN
     ELSEIF @holdfast_session_wait IS NOT NULL THEN
         CALL holdfast_end_work('-', 0);
     END IF;
-    IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
-        CALL holdfast_need_transaction();
-    END IF;
-    SET stamps = CONCAT_WS(_binary',', stamps, @holdfast_passed, @holdfast_works), @holdfast_session_wait = @@innodb_lock_wait_timeout;
-
-    -- All rows are locked before the first read, which may fix the snapshot.
-    -- If the transaction that has inserted a name's row rolls back, InnoDB gives gap locks to all that wait with an INSERT,
-    -- and they deadlock. So only the caller that has the name's turnstile, a named lock, waits in that way. The others wait
-    -- with FOR UPDATE. Unlike a wait for the turnstile, that shows them to InnoDB's search for deadlocks.
-    REPEAT
-        locking: BEGIN
-            DECLARE has_turn BOOLEAN;
-            DECLARE CONTINUE HANDLER FOR 1105, 1235 BEGIN END; -- Galera may refuse named locks
-            SET digest = SUBSTR(digests, next_digest, 32), next_digest = next_digest + 33,
-                @holdfast_turnstile = CONCAT('holdfast_', CRC32(DATABASE()), '_', HEX(UNHEX(digest))),
-                innodb_lock_wait_timeout = CAST(IF(wait_ms > 0, LEAST(CEIL(wait_ms / 1000), 100000000),
-                                                   1 /*M! - IS_FREE_LOCK(CONCAT('holdfast_prune_', CRC32(DATABASE()))) */) AS UNSIGNED);
-            SET has_turn = GET_LOCK(@holdfast_turnstile, 0);
-            IF NOT has_turn AND (LOCATE(digest, stamps) > 0) IS NOT TRUE THEN -- a holder that re-enters need not pause
-                waiting: BEGIN
-                    DECLARE has_row, inserter, last_inserter, misses BIGINT DEFAULT 0;
-                    DECLARE CONTINUE HANDLER FOR 1178, 1305 BEGIN END; -- MariaDB refuses savepoints after a read of an Aria table
-                    SAVEPOINT holdfast_waiting;
-                    REPEAT
-                        -- The pause lets an INSERT finish, because FOR UPDATE would lock the gap of a missing row.
-                        SET wait_ms = SLEEP(0.005) + TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(3), deadline) DIV 1000,
-                            innodb_lock_wait_timeout = CAST(IF(wait_ms > 0, LEAST(CEIL(wait_ms / 1000), 100000000),
-                                                               1 /*M! - IS_FREE_LOCK(CONCAT('holdfast_prune_', CRC32(DATABASE()))) */) AS UNSIGNED);
-                        IF GET_LOCK(@holdfast_turnstile, 0) THEN
-                            LEAVE waiting;
-                        END IF;
-                        SELECT COUNT(*) INTO has_row FROM holdfast_guards WHERE name = digest FOR UPDATE;
-                        IF has_row THEN
-                            LEAVE locking;
-                        END IF;
-                        -- READ COMMITTED has taken no gap lock. At a higher level this frees it, if the transaction has done nothing else.
-                        ROLLBACK TO holdfast_waiting;
-                        SET inserter = IS_USED_LOCK(@holdfast_turnstile), misses = IF(inserter = last_inserter, misses + 1, 0), last_inserter = inserter;
-                    UNTIL wait_ms <= 0 OR misses = 100 END REPEAT; -- the inserter may be waiting for this very transaction
-                END;
-            END IF;
-            INSERT INTO holdfast_guards VALUES (digest, LEFT(X'00', 0), 0, 0) ON DUPLICATE KEY UPDATE uses = uses;
-            SET has_turn = IF(has_turn IS NULL, NULL, RELEASE_LOCK(@holdfast_turnstile));
-        END;
-        IF next_digest < LENGTH(digests) THEN
-            SET wait_ms = TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(3), deadline) DIV 1000;
-            -- MySQL would wait up to a second for each further name. Free names pass, because each may take 3 ms.
-            IF wait_ms < -1000 - 3 * (next_digest DIV 33) THEN
-                SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1205;
-            END IF;
+    CALL holdfast_probe(LENGTH(digests) > 32);
+    IF @holdfast_passed IS NOT NULL OR @holdfast_works IS NOT NULL THEN
+        SET stamps = CONCAT_WS(_binary',', stamps, @holdfast_passed, @holdfast_works);
+        -- A library may have rolled back under an earlier call, which then could not end.
+        IF tag <> '-' AND SUBSTR(@holdfast_works, 84, 10) = CRC32(DATABASE()) THEN
+            CALL holdfast_check_record(LEFT(@holdfast_works, 93), written);
+            SET @holdfast_works = IF(written, @holdfast_works, NULL);
         END IF;
-    UNTIL next_digest > LENGTH(digests) END REPEAT;
-    SET innodb_lock_wait_timeout = CAST(@holdfast_session_wait AS UNSIGNED), @holdfast_session_wait = NULL;
-
-    -- A library may have rolled back under an earlier call, which then could not end.
-    IF SUBSTR(@holdfast_works, 84, 10) = CRC32(DATABASE()) THEN
-        SET digest = SUBSTR(@holdfast_works, 33, 32), written = SUBSTR(@holdfast_works, 65, 19);
-        SELECT COUNT(*) INTO seen FROM holdfast_guards
-        WHERE name = digest AND (uses ^ written) >> 26 & 4294967295 = 0 AND (uses - written) & 25165824 = 0;
-        SET @holdfast_works = IF(seen, @holdfast_works, NULL);
     END IF;
-    REPEAT
-        SET next_digest = next_digest - 33, digest = SUBSTR(digests, next_digest, 32), seen = NULL;
-        SELECT uses INTO seen FROM holdfast_guards WHERE name = digest;
-        -- A record's first lock adds half of the count's range. After a rollback, no later write then looks like its own.
-        SET written = (((seen >> 58) + 1) MOD 31) << 58 | ((CONNECTION_ID() ^ CRC32(CONCAT(@@hostname, @@port))) & 4294967295) << 26
-                      | ((seen + IF(next_digest > 1 OR tag = '-' OR LOCATE(digest, @holdfast_works), 1, 16777217)) & 33554431);
-        -- The highest id with the same fence and time refuses the last holder from a store, and admits all later ones.
+    -- A record's first lock adds half of the count's range. After a rollback, no later write then looks like its own.
+    SET step = IF(tag = '-' OR LOCATE(LEFT(digests, 32), @holdfast_works), 1, 16777217), @holdfast_session_wait = @@innodb_lock_wait_timeout;
+
+    -- All rows are locked before the check of the snapshot, which on MySQL may open one.
+    locking: LOOP
+        BEGIN
+            DECLARE CONTINUE HANDLER FOR 1105, 1235 BEGIN END; -- Galera may refuse named locks
+            SET digest = SUBSTR(digests, next_digest, 32), @holdfast_turnstile = CONCAT('holdfast_', CRC32(DATABASE()), '_', HEX(UNHEX(digest))),
+                innodb_lock_wait_timeout = CAST(IF(left_ms > 0, LEAST(CEIL(left_ms / 1000), 100000000),
+                                                   1 /*M! - IS_FREE_LOCK(CONCAT('holdfast_prune_', CRC32(DATABASE()))) */) AS UNSIGNED);
+            IF NOT GET_LOCK(@holdfast_turnstile, 0) AND (LOCATE(digest, stamps) > 0) IS NOT TRUE THEN -- a holder that re-enters need not pause
+                CALL holdfast_await_turn(digest, began + INTERVAL LEAST(wait_ms, 100000000000) * 1000 MICROSECOND);
+            END IF;
+            IF @holdfast_snapshot = 'none' AND LENGTH(digests) = 32 THEN -- nothing is left to check or to wait for
+                /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
+                INSERT INTO holdfast_guards VALUES (digest, LEFT(X'00', 0), UNIX_TIMESTAMP(), 1 << 58 | signature << 26 | step) ON DUPLICATE KEY UPDATE
+                    stamp = IF(LENGTH(stamp) = 0 OR LOCATE(stamp, stamps) > 0, stamp, CONCAT(LEFT(stamp, 71), _binary'ffffffffffffffff')),
+                    used_s = UNIX_TIMESTAMP(), uses = (((uses >> 58) + 1) MOD 31) << 58 | signature << 26 | ((uses + step) & 33554431);
+                SELECT uses, 0 INTO written, next_digest FROM holdfast_guards WHERE name = digest FOR UPDATE;
+            ELSE
+                /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
+                INSERT INTO holdfast_guards VALUES (digest, LEFT(X'00', 0), 0, 0) ON DUPLICATE KEY UPDATE uses = uses;
+            END IF;
+            DO RELEASE_LOCK(@holdfast_turnstile);
+        END;
+        IF next_digest + 33 > LENGTH(digests) THEN
+            LEAVE locking;
+        END IF;
+        SET next_digest = next_digest + 33, left_ms = wait_ms - TIMESTAMPDIFF(MICROSECOND, began, UTC_TIMESTAMP(3)) DIV 1000;
+        -- MySQL would wait up to a second for each further name. Free names pass, because each may take 3 ms.
+        IF left_ms < -1000 - 3 * (next_digest DIV 33) THEN
+            SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1205;
+        END IF;
+    END LOOP;
+    signing: WHILE next_digest > 0 DO -- from the last name to the first
+        /*M! SET STATEMENT innodb_snapshot_isolation = ON FOR */
+        SELECT uses INTO written FROM holdfast_guards WHERE name = digest FOR UPDATE;
+        IF /*M! FALSE AND */ @holdfast_snapshot <> 'none' AND written >> 26 & 4294967295 <> signature AND written > 0 THEN
+            CALL holdfast_check_snapshot(digest, written, began, wait_ms);
+        END IF;
+        SET written = (((written >> 58) + 1) MOD 31) << 58 | signature << 26 | ((written + IF(next_digest = 1, step, 1)) & 33554431);
         UPDATE holdfast_guards
         SET stamp = IF(LENGTH(stamp) = 0 OR LOCATE(stamp, stamps) > 0, stamp, CONCAT(LEFT(stamp, 71), _binary'ffffffffffffffff')),
             used_s = UNIX_TIMESTAMP(), uses = written
-        WHERE name = digest AND uses = seen;
-        IF ROW_COUNT() <> 1 THEN
-            SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1020;
+        WHERE name = digest;
+        IF next_digest = 1 THEN
+            LEAVE signing;
         END IF;
-    UNTIL next_digest = 1 END REPEAT;
+        SET next_digest = next_digest - 33, digest = SUBSTR(digests, next_digest, 32);
+    END WHILE;
+    SET innodb_lock_wait_timeout = CAST(@holdfast_session_wait AS UNSIGNED), @holdfast_session_wait = NULL;
 
     IF tag <> '-' THEN
         IF @holdfast_works IS NULL THEN
@@ -189,7 +232,11 @@ BEGIN
         SET @holdfast_works = CONCAT(COALESCE(@holdfast_works, LEFT(X'00', 0)), tag, digest,
                                      CONVERT(CONCAT(LPAD(written, 19, 0), LPAD(CRC32(DATABASE()), 10, 0)) USING ascii));
         IF permits THEN
-            SET @holdfast_passed = CONCAT(COALESCE(@holdfast_passed, LEFT(X'00', 0)), _binary'[', tag, _binary',', digests, _binary']');
+            SET @holdfast_is_indexed = IF(@holdfast_passed IS NULL, NULL, @holdfast_is_indexed),
+                @holdfast_passed = CONCAT(COALESCE(@holdfast_passed, LEFT(X'00', 0)), _binary'[', tag, _binary',', digests, _binary']');
+            IF LENGTH(@holdfast_passed) > 8192 THEN
+                CALL holdfast_index(tag, digests, TRUE);
+            END IF;
         END IF;
     END IF;
 END

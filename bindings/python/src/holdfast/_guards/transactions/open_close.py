@@ -20,6 +20,7 @@ from .steps import Discard, Flow
 
 _OPEN_PREFIX = "#holdfast-open-"  # begins the request of a mark whose work has not finished
 _MYSQL_DEPTH_MAX = 8  # of the scopes that holdfast_open can nest there
+_RAISES, _HAS_NOT_READ = 1, 4  # flags of holdfast_begin's last argument
 _SQLITE_RESTORE_REQUEST = "UPDATE holdfast_done SET request = ? WHERE name = ?"
 
 
@@ -164,11 +165,14 @@ class _OwnMySQLBracket(_ServerBracket):
         driver = self._flow.database.block_driver
         raises = driver.identity == self._flow.database.identity  # a framework's error hooks would report each repeat
         must_ask = self._mark is not None and not raises
+        flags = _RAISES if raises else 0
         if self._flow.is_enclosed:
             await self._flow.guard(stamps)
+        elif driver is self._flow.database and driver.autocommits():  # so this call has just sent BEGIN
+            flags |= _HAS_NOT_READ
         driver.has_permission = True  # the reply may be lost
         try:
-            await self._send_opening("begin", stamps, raises)
+            await self._send_opening("begin", stamps, flags)
         except Done:
             must_ask = True
         except Exception as error:
@@ -209,10 +213,10 @@ async def open_bracket(flow: Flow, stamps: Sequence[str], mark: Mark | None, is_
     return bracket
 
 
-async def lock_row(flow: Flow, mark: Mark, is_own: bool) -> None:
-    """Hold a mark's row until the transaction ends, whether or not the mark was there."""
+async def lock_row(flow: Flow, stamps: Sequence[str], mark: Mark, is_own: bool) -> None:
+    """Guard the stamps, and hold a mark's row until the transaction ends, whether or not the mark was there."""
     if flow.database.dialect != "sqlite":  # whose writer has the whole file
-        bracket = await open_bracket(flow, (), mark, is_own)
+        bracket = await open_bracket(flow, stamps, mark, is_own)
         if bracket.found is None:
             await bracket.close(is_last=False)
 

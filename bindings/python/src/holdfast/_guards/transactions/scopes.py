@@ -2,18 +2,17 @@
 """What each form does before and after its block. A scope is entered once, by `with` or by `async with`."""
 
 from collections.abc import Sequence
-from contextlib import AbstractContextManager, nullcontext, suppress
+from contextlib import AbstractContextManager, nullcontext
 from datetime import UTC, datetime
 from typing import Any
 from weakref import ref
 
-from ..._errors import Mismatch, SerializationFailure, TransactionError
+from ..._errors import Mismatch, TransactionError
 from ..._options import now_ms
 from ..._result import Outcome, for_database, why_lost
 from .. import doubt
 from ..drivers.database import Row
 from ..drivers.driver_state import DriverState
-from ..refusals import is_timeout
 from ..sql.mark import Mark
 from ..sql.statements import to_bytes
 from ..support.blocking import complete
@@ -28,7 +27,6 @@ _IMPLICIT = (
     "locked. Roll it back, and move those statements into the block, or commit before the call. To join, open the "
     "transaction with session.begin(), atomic(), psycopg's transaction(), or BEGIN on a connection with autocommit on"
 )
-_FIRST_WAIT_MS = 1000  # for another run of a periodic job
 _CLOCK_MARGIN_MS = 60_000
 
 
@@ -277,24 +275,7 @@ class OnceInDatabase[Job: Outcome](_OfJob[Job]):
             if flow.database.has_changes():  # a session's savepoint flushes them, so they are checked first
                 await flow.load()
             return await flow.begin_nested(self._opening)
-        if self._any_run and self._stamps and flow.database.dialect != "sqlite" and not flow.is_enclosed:
-            with suppress(Discard):
-                return await flow.begin(self._opening_unless_blocked, self._any_run)
-            # The other run may be a silent holder's, which only a guard can end. But the work's own guard must follow
-            # the wait for that run, because it fixes MySQL's snapshot.
-            await flow.begin(self._open_bracket, self._stamps)
-            await flow.end(Discard())
         await flow.begin(self._opening)
-
-    async def _opening_unless_blocked(self, any_run: Mark) -> None:
-        try:
-            with self._flow.waiting_at_most(_FIRST_WAIT_MS):
-                await lock_row(self._flow, any_run, self._is_own)
-        except Exception as error:
-            if is_timeout(error) or isinstance(error, SerializationFailure):
-                raise Discard from None  # with its cause, begin() would take it for the timeout
-            raise
-        await self._open_mark(self._stamps)
 
     async def _open_mark(self, stamps: Sequence[str]) -> None:
         if self.covering:
@@ -302,8 +283,8 @@ class OnceInDatabase[Job: Outcome](_OfJob[Job]):
         await super()._open_mark(stamps)
 
     async def _opening(self) -> None:
-        if self._any_run:
-            await lock_row(self._flow, self._any_run, self._is_own)
+        if self._any_run:  # the guards come first, since only they can end a run whose holder has gone silent
+            await lock_row(self._flow, self._stamps, self._any_run, self._is_own)
         await self._open_mark(self._stamps)
 
     async def _close(self) -> None:

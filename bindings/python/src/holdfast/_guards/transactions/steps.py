@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: MIT
 """The transactions and statements of all forms. Blocking and async callers run these same coroutines."""
 
-from collections.abc import Awaitable, Callable, Coroutine, Iterable, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from collections.abc import Awaitable, Callable, Coroutine, Iterable, Sequence
+from contextlib import suppress
 from functools import partial
 from itertools import count
 from typing import Any, NoReturn, Protocol
@@ -171,16 +171,6 @@ class Flow:
 
     def extend_wait(self, wait_ms: int) -> None:
         self._deadline = Deadline(max(wait_ms, self.left_ms()))
-
-    @contextmanager
-    def waiting_at_most(self, wait_ms: int) -> Iterator[None]:
-        """Shorten the waits of the statements in this block."""
-        whole = self._deadline
-        self._deadline = Deadline(min(wait_ms, whole.left_ms()))
-        try:
-            yield
-        finally:
-            self._deadline = whole
 
     # Blocks
 
@@ -503,7 +493,10 @@ class Flow:
             self._waits_for_itself, self._deadline = True, _NO_WAIT
 
     async def guard(self, stamps: Sequence[str]) -> None:
-        """All holders lock the rows in the same order."""
+        """All holders lock the rows in the same order. On MySQL, a second call would open the snapshot."""
         self.note_own_joins(stamps)
-        for stamp in sorted(stamps):
-            await self.run("join", stamp)
+        calls = sorted(stamps)
+        if calls and self.database.dialect == "mysql":
+            calls = [",".join(calls)]
+        for each in calls:
+            await self.run("join", each)

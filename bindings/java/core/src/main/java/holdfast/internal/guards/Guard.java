@@ -18,7 +18,11 @@ public final class Guard {
     public static void send(Connection connection, List<String> stamps, Deadline deadline, TakeOver takeOver) {
         try {
             Database database = Database.single(connection);
-            takeOver.watch(database, () -> guardEach(database, stamps, deadline, takeOver));
+            List<String> sorted = stamps.stream().sorted().toList();
+            takeOver.watch(database, () -> {
+                if (database.isMysql) guardOnMysql(database, sorted, deadline.rest(), takeOver);
+                else guardOnPostgresql(database, sorted, deadline);
+            });
         } catch (HoldfastException.Stale | HoldfastException.Busy e) {
             Refusals.count(takeOver.tally(), e);
             throw e;
@@ -30,11 +34,9 @@ public final class Guard {
     }
 
     /** Without a savepoint, PostgreSQL would answer a commit after a refusal with a silent rollback. */
-    private static void guardEach(Database database, List<String> stamps, Deadline deadline, TakeOver takeOver) {
-        for (String stamp : stamps.stream().sorted().toList()) {
-            if (database.isMysql) {
-                guardOnMysql(database, stamp, deadline.rest(), takeOver);
-            } else if (Shards.wraps(database.connection)) {
+    private static void guardOnPostgresql(Database database, List<String> stamps, Deadline deadline) {
+        for (String stamp : stamps) {
+            if (Shards.wraps(database.connection)) {
                 Shards.guardOnPostgresql(database, stamp, deadline.rest());
             } else {
                 Savepoint.around(
@@ -43,13 +45,14 @@ public final class Guard {
         }
     }
 
-    /** A stamp needs no escaping. */
-    private static void guardOnMysql(Database database, String stamp, long wait, TakeOver takeOver) {
+    /** All stamps go into one call, because a second call would open the snapshot. They need no escaping. */
+    private static void guardOnMysql(Database database, List<String> stamps, long wait, TakeOver takeOver) {
+        if (stamps.isEmpty()) return;
         try {
-            database.send("CALL holdfast_join('" + stamp + "', " + wait + ")");
+            database.send("CALL holdfast_join('" + String.join(",", stamps) + "', " + wait + ")");
         } catch (HoldfastException.Busy e) {
             LockedRows rows = TakeOver.isAskedFor(e) ? LockedRows.of(database.connection) : null;
-            if (rows != null) takeOver.lookAtEnd(rows, List.of(stamp));
+            if (rows != null) takeOver.lookAtEnd(rows, stamps);
             throw e;
         }
     }

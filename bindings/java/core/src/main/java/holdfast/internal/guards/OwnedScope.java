@@ -37,17 +37,21 @@ public final class OwnedScope {
         driver = Wrappers.plainDriver(database.connection);
     }
 
-    /** Returns the stored result if the work is done, or null if it must run. */
-    public byte[] open(List<String> stamps, long wait) {
+    /**
+     * Returns the stored result if the work is done, or null if it must run.
+     *
+     * @param followsLock whether the last statement has taken transaction locks
+     */
+    public byte[] open(List<String> stamps, long wait, boolean followsLock) {
         if (!database.isMysql || !stamps.isEmpty()) exposed = Moment.now();
-        return database.isMysql ? begin(stamps, wait) : scope.open(stamps, wait);
+        return database.isMysql ? begin(stamps, wait, followsLock) : scope.open(stamps, wait);
     }
 
     /** MariaDB's driver logs each error, and Druid counts it, so there a repeated call must not raise one. */
-    private byte[] begin(List<String> stamps, long wait) {
+    private byte[] begin(List<String> stamps, long wait, boolean followsLock) {
         boolean raises = driver != null && Wrappers.isConnectorJ(driver) && !database.isBehindDruid();
         permission.beforeBegin();
-        byte[] done = scope.begin(stamps, wait, raises);
+        byte[] done = scope.begin(stamps, wait, raises, followsLock);
         if (done != null) permission.afterClear();
         return done;
     }

@@ -20,6 +20,8 @@ import java.util.List;
  */
 public final class Permission {
     private static final String NONE = "-";
+    /** The length of a list that the triggers of protected tables search quickly without an index. */
+    private static final int UNINDEXED_MAX = 8192;
 
     // The second argument of holdfast_end_work.
     private static final int NO_PROOF = 0;
@@ -64,8 +66,11 @@ public final class Permission {
     /** Permits what was locked before the transaction's scope. That scope has its own proof, and ends this too. */
     public void addLocked(List<String> digests) {
         if (!database.isMysql) return;
-        byte[] entry = Utf8.encode("[" + LockIn.newTag() + "," + String.join(",", digests) + "]");
+        String tag = LockIn.newTag();
+        String list = String.join(",", digests);
+        byte[] entry = Utf8.encode("[" + tag + "," + list + "]");
         database.execute("SELECT CONCAT_WS(_binary'', @holdfast_passed, ?) INTO @holdfast_passed", entry);
+        if (list.length() > UNINDEXED_MAX) database.send("CALL holdfast_index('" + tag + "', '" + list + "', TRUE)");
     }
 
     private void begin(List<String> rows, List<String> digests, List<String> stamps, long wait) {

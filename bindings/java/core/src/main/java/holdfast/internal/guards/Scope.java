@@ -23,6 +23,10 @@ final class Scope {
     /** MySQL's error for a text that exceeds max_allowed_packet. */
     private static final String OVERFLOW = "1301";
 
+    // The flags of holdfast_begin's last argument.
+    private static final int RAISES = 1;
+    private static final int FOLLOWS_LOCK = 8;
+
     private final Database database;
     private final Mark mark;
     final String nonce = newNonce();
@@ -51,10 +55,16 @@ final class Scope {
         return readResult();
     }
 
-    /** MySQL's {@link #open} for a new transaction. If it raises, only a repeated call has to read the answer. */
-    byte[] begin(List<String> stamps, long wait, boolean raises) {
+    /**
+     * MySQL's {@link #open} for a new transaction.
+     *
+     * @param raises whether a repeated call raises an error, so that only such a call has to read the answer
+     * @param followsLock whether the last statement was holdfast_begin_work
+     */
+    byte[] begin(List<String> stamps, long wait, boolean raises, boolean followsLock) {
         try {
-            call("holdfast_begin", opening(stamps, wait), Boolean.toString(raises));
+            int flags = (raises ? RAISES : 0) | (followsLock ? FOLLOWS_LOCK : 0);
+            call("holdfast_begin", opening(stamps, wait), Integer.toString(flags));
             if (raises || mark == null) return null;
         } catch (HoldfastException e) {
             if (SqlErrors.isRefusal(e, OVERFLOW)) return readLargeResult();

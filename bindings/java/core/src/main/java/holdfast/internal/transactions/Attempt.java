@@ -187,7 +187,7 @@ public final class Attempt<T> {
             if (locksFirst) lockIn.takeFirst(rows);
             if (lockInWait != null) lockInWait.end(true);
             scope = needsScope ? new OwnedScope(dataSource, rows, markBeside(stamps)) : null;
-            byte[] done = needsScope ? guard(stamps) : null;
+            byte[] done = needsScope ? guard(stamps, locksFirst) : null;
             rows.add(stamps);
             if (done == null && needsScope && locksFirst) rows.permission.addLocked(lockIn.digests);
             mustRun = done == null;
@@ -197,11 +197,11 @@ public final class Attempt<T> {
         }
     }
 
-    private byte[] guard(List<String> stamps) {
+    private byte[] guard(List<String> stamps, boolean followsLock) {
         List<String> names = terms.namesToTake();
         if (names.isEmpty() && terms.mark != null) names.add(terms.mark.key());
         long wait = Math.max(terms.databaseWait(), hasTakenOver ? TakeOver.PATIENCE : 0);
-        return new TakeOver(tally, names).watchAndGet(rows.database, () -> scope.open(stamps, wait));
+        return new TakeOver(tally, names).watchAndGet(rows.database, () -> scope.open(stamps, wait, followsLock));
     }
 
     /** A scope needs a stamp or a key. If suspended transactions have all the guards, it gets a key that expires. */
