@@ -98,5 +98,6 @@ def stay_right(trial):
 
 
 def cells_of(bench):
-    if bench.database.dialect == "mysql" and bench.library != "druid":  # whose filter refuses SLEEP
+    """Django chooses READ COMMITTED, at which the programs are wrong, and Druid's filter refuses their pause."""
+    if bench.database.dialect == "mysql" and bench.library not in ("django", "druid"):
         yield "correct-programs", "unguarded", stay_right
