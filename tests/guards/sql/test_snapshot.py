@@ -88,6 +88,13 @@ def test_an_old_snapshot_is_refused(caller, old, take, is_busy):
 
 
 @each_lock
+def test_a_snapshot_that_begins_with_the_transaction_is_refused(caller, old, take):
+    caller("START TRANSACTION WITH CONSISTENT SNAPSHOT")
+    with refused("LK008"):
+        take_after_a_wait(take, caller, old)
+
+
+@each_lock
 def test_the_level_of_one_transaction_counts_and_not_that_of_the_session(caller, old, take):
     for sql in "ROLLBACK", "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED":
         caller(sql)

@@ -61,7 +61,7 @@ BEGIN
                                                    1 /*M! - IS_FREE_LOCK(CONCAT('holdfast_prune_', CRC32(DATABASE()))) */) AS UNSIGNED);
             /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
             INSERT INTO holdfast_guards VALUES (digest, LEFT(X'00', 0), 0, 0) ON DUPLICATE KEY UPDATE uses = uses;
-            IF NOT @holdfast_snapshot <=> 'none' THEN
+            IF (@holdfast_snapshot = 'none') IS NOT TRUE THEN
                 BEGIN
                     DECLARE newest BIGINT;
                     -- A stale stamp has its own refusal below, which keeps the transaction.

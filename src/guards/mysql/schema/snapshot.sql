@@ -30,7 +30,7 @@ probing: BEGIN
     END IF;
     SAVEPOINT holdfast_probe;
     ROLLBACK TO holdfast_probe;
-    SET @holdfast_snapshot = 'unknown';
+    SET @holdfast_snapshot = IF(is_for_set, 'possible', 'unknown');
     IF is_for_set THEN
         BEGIN
             DECLARE earlier, later BIGINT DEFAULT 0;
@@ -61,7 +61,7 @@ checking: BEGIN
     END IF;
     /*M! SET STATEMENT innodb_snapshot_isolation = ON FOR */
     SELECT MAX(uses) INTO seen FROM holdfast_guards WHERE name = digest /*M! FOR UPDATE */;
-    IF NOT seen <=> newest THEN
+    IF (seen = newest) IS NOT TRUE THEN
         SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1020;
     ELSEIF @holdfast_snapshot = 'unknown' THEN
         ROLLBACK TO holdfast_probe;
