@@ -21,6 +21,9 @@ END LOOP;
 --
 -- SET CONSTRAINTS fires the triggers early, and is no commit. After it, only holdfast_close notices an early commit.
 CREATE OR REPLACE FUNCTION holdfast_check_commit() RETURNS trigger LANGUAGE plpgsql AS $$
+DECLARE
+    weight bigint;
+    noted  text;
 BEGIN
     -- On a coarse clock, a later COMMIT can have the same time. An automatic commit has the guard's own text, or none.
     IF NEW.alone_at = statement_timestamp() OR current_setting('holdfast.scopes', true) <> '' THEN
@@ -30,29 +33,47 @@ BEGIN
             PERFORM holdfast_refuse('LK011', 'the work tried to commit before holdfast_close, and is rolled back; remove that commit');
         END IF;
     END IF;
+    -- One row in 256 owes the pruning for 256. Large marks count as further rows, which the transaction's first mark stands for.
     IF TG_TABLE_NAME = 'holdfast_guards' THEN
         -- The next holder compares this time with the start of its own transaction. A dump is restored without a search_path.
         IF clock_timestamp() - NEW.used_at > interval '1 ms' AND current_schema() IS NOT NULL THEN
             INSERT INTO holdfast_guards VALUES (NEW.name, NEW.stamp, clock_timestamp())
             ON CONFLICT (name) DO UPDATE SET used_at = excluded.used_at;
         END IF;
+        IF hashtextextended(NEW.name, txid_current()) & 255 <> 0 THEN
+            RETURN NULL;
+        END IF;
+    ELSIF NEW.alone_at = '-infinity' THEN
+        NULL;
+    ELSIF current_setting('holdfast.large_marks', true) <> '' THEN
+        weight := 1 + current_setting('holdfast.large_marks')::bigint;
+        noted := set_config('holdfast.large_marks', '', true);
+        IF hashtextextended(NEW.name, txid_current()) & 255 >= weight THEN
+            RETURN NULL;
+        END IF;
+    ELSIF hashtextextended(NEW.name, txid_current()) & 255 <> 0 THEN
+        RETURN NULL;
     END IF;
-    -- One row in 256 prunes. The pruned rows stay locked until the transaction ends, so this must be its very last step:
-    -- the UPDATE fires this trigger once more, after all other deferred checks, which may wait. At SERIALIZABLE, the reads
-    -- would make other transactions fail.
-    IF hashtextextended(NEW.name, txid_current()) & 255 = 0 THEN
-        IF current_query() COLLATE "C" ~* E'(^|;|\\*/)\\s*commit\\M[^;]*[;\\s]*$|^\\s*end[;\\s]*$' AND current_query() !~* E'set\\s+constraints'
-           AND current_setting('transaction_isolation') <> 'serializable' AND current_schema() IS NOT NULL THEN
-            BEGIN
-                IF NEW.alone_at = '-infinity' THEN
-                    PERFORM holdfast_sweep(TG_TABLE_SCHEMA);
-                ELSE
+    -- The pruned rows stay locked until the transaction ends, so this must be its very last step: the UPDATE fires this
+    -- trigger once more, after all other deferred checks, which may wait. At SERIALIZABLE, the reads would make other
+    -- transactions fail.
+    IF current_query() COLLATE "C" ~* E'(^|;|\\*/)\\s*commit\\M[^;]*[;\\s]*$|^\\s*end[;\\s]*$' AND current_query() !~* E'set\\s+constraints'
+       AND current_setting('transaction_isolation') <> 'serializable' AND current_schema() IS NOT NULL THEN
+        DECLARE
+            setting CONSTANT text := 'holdfast.owed_' || TG_RELID;
+            owed    CONSTANT text := nullif(current_setting(setting, true), '');
+        BEGIN
+            IF NEW.alone_at IS DISTINCT FROM '-infinity' THEN
+                noted := set_config(setting, (coalesce(owed::bigint, 0) + greatest(weight, 256))::text, true);
+                IF owed IS NULL THEN
                     EXECUTE format('UPDATE %s SET alone_at = $1 WHERE name = $2', TG_RELID::regclass) USING timestamptz '-infinity', NEW.name;
                 END IF;
-            EXCEPTION WHEN OTHERS THEN
-                RAISE DEBUG 'holdfast: this commit does not prune: %', SQLERRM;
-            END;
-        END IF;
+            ELSIF owed IS NOT NULL THEN
+                PERFORM holdfast_sweep(TG_TABLE_SCHEMA);
+            END IF;
+        EXCEPTION WHEN OTHERS THEN
+            RAISE DEBUG 'holdfast: this commit does not prune: %', SQLERRM;
+        END;
     END IF;
     RETURN NULL;
 END $$;

@@ -95,6 +95,8 @@ DECLARE
     prefix    text := '#holdfast-open-' || nonce;
     bytes     bytea;
     is_closed boolean;
+    size      bigint;
+    noted     text;
 BEGIN
     BEGIN
         bytes := decode(nullif(hex_result, '-'), 'hex');
@@ -112,6 +114,12 @@ BEGIN
     RETURNING d.result IS NOT NULL INTO is_closed;
     IF is_closed IS NOT TRUE THEN
         PERFORM holdfast_refuse('LK010', 'the work has changed or deleted its own mark; roll back');
+    END IF;
+    -- For pruning, each 256 bytes count as a further row. Beyond 2 KB they leave the table's pages, and each 2 KB do.
+    size := octet_length(job) + coalesce(length(bytes), 0);
+    IF size >= 256 THEN
+        size := least(size, 2048) / 256 + size / 2048 + coalesce(nullif(current_setting('holdfast.large_marks', true), '')::bigint, 0);
+        noted := set_config('holdfast.large_marks', size::text, true);
     END IF;
 END $$;
 
