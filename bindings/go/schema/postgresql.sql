@@ -2,7 +2,7 @@
 -- Holdfast's guards for PostgreSQL: see holdfast-guards(7). This is one statement, so it is applied whole or not at all.
 DO $schema$
 DECLARE
-    revision CONSTANT int := 11; -- rises with each change of this schema
+    revision CONSTANT int := 12; -- rises with each change of this schema
     here     CONSTANT oid := (SELECT oid FROM pg_namespace WHERE nspname = current_schema());
     go_on    CONSTANT text := format('start afresh: CREATE TABLE %s.holdfast_afresh (id int)', here::regnamespace);
     receipt        text[];
@@ -136,6 +136,9 @@ END LOOP;
 --
 -- SET CONSTRAINTS fires the triggers early, and is no commit. After it, only holdfast_close notices an early commit.
 CREATE OR REPLACE FUNCTION holdfast_check_commit() RETURNS trigger LANGUAGE plpgsql AS $$
+DECLARE
+    weight bigint;
+    noted  text;
 BEGIN
     -- On a coarse clock, a later COMMIT can have the same time. An automatic commit has the guard's own text, or none.
     IF NEW.alone_at = statement_timestamp() OR current_setting('holdfast.scopes', true) <> '' THEN
@@ -145,29 +148,47 @@ BEGIN
             PERFORM holdfast_refuse('LK011', 'the work tried to commit before holdfast_close, and is rolled back; remove that commit');
         END IF;
     END IF;
+    -- One row in 256 owes the pruning for 256. Large marks count as further rows, which the transaction's first mark stands for.
     IF TG_TABLE_NAME = 'holdfast_guards' THEN
         -- The next holder compares this time with the start of its own transaction. A dump is restored without a search_path.
         IF clock_timestamp() - NEW.used_at > interval '1 ms' AND current_schema() IS NOT NULL THEN
             INSERT INTO holdfast_guards VALUES (NEW.name, NEW.stamp, clock_timestamp())
             ON CONFLICT (name) DO UPDATE SET used_at = excluded.used_at;
         END IF;
+        IF hashtextextended(NEW.name, txid_current()) & 255 <> 0 THEN
+            RETURN NULL;
+        END IF;
+    ELSIF NEW.alone_at = '-infinity' THEN
+        NULL;
+    ELSIF current_setting('holdfast.large_marks', true) <> '' THEN
+        weight := 1 + current_setting('holdfast.large_marks')::bigint;
+        noted := set_config('holdfast.large_marks', '', true);
+        IF hashtextextended(NEW.name, txid_current()) & 255 >= weight THEN
+            RETURN NULL;
+        END IF;
+    ELSIF hashtextextended(NEW.name, txid_current()) & 255 <> 0 THEN
+        RETURN NULL;
     END IF;
-    -- One row in 256 prunes. The pruned rows stay locked until the transaction ends, so this must be its very last step:
-    -- the UPDATE fires this trigger once more, after all other deferred checks, which may wait. At SERIALIZABLE, the reads
-    -- would make other transactions fail.
-    IF hashtextextended(NEW.name, txid_current()) & 255 = 0 THEN
-        IF current_query() COLLATE "C" ~* E'(^|;|\\*/)\\s*commit\\M[^;]*[;\\s]*$|^\\s*end[;\\s]*$' AND current_query() !~* E'set\\s+constraints'
-           AND current_setting('transaction_isolation') <> 'serializable' AND current_schema() IS NOT NULL THEN
-            BEGIN
-                IF NEW.alone_at = '-infinity' THEN
-                    PERFORM holdfast_sweep(TG_TABLE_SCHEMA);
-                ELSE
+    -- The pruned rows stay locked until the transaction ends, so this must be its very last step: the UPDATE fires this
+    -- trigger once more, after all other deferred checks, which may wait. At SERIALIZABLE, the reads would make other
+    -- transactions fail.
+    IF current_query() COLLATE "C" ~* E'(^|;|\\*/)\\s*commit\\M[^;]*[;\\s]*$|^\\s*end[;\\s]*$' AND current_query() !~* E'set\\s+constraints'
+       AND current_setting('transaction_isolation') <> 'serializable' AND current_schema() IS NOT NULL THEN
+        DECLARE
+            setting CONSTANT text := 'holdfast.owed_' || TG_RELID;
+            owed    CONSTANT text := nullif(current_setting(setting, true), '');
+        BEGIN
+            IF NEW.alone_at IS DISTINCT FROM '-infinity' THEN
+                noted := set_config(setting, (coalesce(owed::bigint, 0) + greatest(weight, 256))::text, true);
+                IF owed IS NULL THEN
                     EXECUTE format('UPDATE %s SET alone_at = $1 WHERE name = $2', TG_RELID::regclass) USING timestamptz '-infinity', NEW.name;
                 END IF;
-            EXCEPTION WHEN OTHERS THEN
-                RAISE DEBUG 'holdfast: this commit does not prune: %', SQLERRM;
-            END;
-        END IF;
+            ELSIF owed IS NOT NULL THEN
+                PERFORM holdfast_sweep(TG_TABLE_SCHEMA);
+            END IF;
+        EXCEPTION WHEN OTHERS THEN
+            RAISE DEBUG 'holdfast: this commit does not prune: %', SQLERRM;
+        END;
     END IF;
     RETURN NULL;
 END $$;
@@ -570,6 +591,8 @@ DECLARE
     prefix    text := '#holdfast-open-' || nonce;
     bytes     bytea;
     is_closed boolean;
+    size      bigint;
+    noted     text;
 BEGIN
     BEGIN
         bytes := decode(nullif(hex_result, '-'), 'hex');
@@ -587,6 +610,12 @@ BEGIN
     RETURNING d.result IS NOT NULL INTO is_closed;
     IF is_closed IS NOT TRUE THEN
         PERFORM holdfast_refuse('LK010', 'the work has changed or deleted its own mark; roll back');
+    END IF;
+    -- For pruning, each 256 bytes count as a further row. Beyond 2 KB they leave the table's pages, and each 2 KB do.
+    size := octet_length(job) + coalesce(length(bytes), 0);
+    IF size >= 256 THEN
+        size := least(size, 2048) / 256 + size / 2048 + coalesce(nullif(current_setting('holdfast.large_marks', true), '')::bigint, 0);
+        noted := set_config('holdfast.large_marks', size::text, true);
     END IF;
 END $$;
 
@@ -725,35 +754,58 @@ BEGIN
     works := set_config('holdfast.works', replace(works, entry, ''), true);
 END $$;
 
--- Deletes the expired rows from 32 pages of each table, chosen by chance, so that it needs neither an index nor a note of its
--- place. It waits for nothing. Only the trigger of the commit may call it.
+-- Prunes each table for what this transaction owes it, which holdfast_check_commit has noted in rows. It begins at a page that
+-- it chooses by chance, so that it needs neither an index nor a note of its place. It waits for nothing. Only the trigger
+-- of the commit may call it.
+--
+-- To keep up however busy the server is, it frees a quarter more than is owed, or looks at a page for each 8 rows. For 8 ms, it
+-- then looks at four times as many pages, and goes on while it finds an old row on each page. Deleting 2 KB counts as a row.
 --
 -- It has its owner's rights, so that the application needs no DELETE. It therefore touches only that owner's tables, and
 -- finds nothing through the caller's search_path. Before version 14, PostgreSQL would read the whole table.
 CREATE OR REPLACE FUNCTION holdfast_sweep(place name) RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET enable_tidscan = on SET jit = off AS $$
 DECLARE
-    own      record;
-    deadline timestamptz;
-    page     bigint;
-    deleted  bigint;
+    ends  CONSTANT timestamptz := clock_timestamp() + interval '8 ms';
+    batch CONSTANT text := $b$
+        WITH old AS (SELECT ctid, 1 + (%3$s) / 2048 AS cost FROM %1$s WHERE ctid > $1 AND ctid < $2 AND %2$s LIMIT 1000 FOR UPDATE SKIP LOCKED),
+             chosen AS (SELECT * FROM (SELECT *, sum(cost) OVER (ROWS UNBOUNDED PRECEDING) AS total FROM old) sums WHERE total - cost < 1000),
+             deleted AS (DELETE FROM %1$s WHERE ctid = ANY (ARRAY(SELECT ctid FROM chosen)))
+        SELECT coalesce(max(total), 0), max(ctid) FROM chosen$b$;
+    own       record;
+    pages     bigint;
+    page      bigint;
+    last_row  tid;
+    seen      bigint;
+    freed     bigint;
+    all_freed bigint;
 BEGIN
-    FOR own IN SELECT oid::regclass AS name,
-                      CASE relname WHEN 'holdfast_done' THEN 'expires_at < now()' ELSE $c$used_at < now() - interval '192 hours'$c$ END AS is_expired
+    FOR own IN SELECT oid, coalesce(nullif(current_setting('holdfast.owed_' || oid, true), '')::bigint, 0) AS owed,
+                      CASE relname WHEN 'holdfast_done' THEN 'expires_at < now()' ELSE $c$used_at < now() - interval '192 hours'$c$ END AS is_expired,
+                      CASE relname WHEN 'holdfast_done' THEN 'octet_length(name) + coalesce(pg_column_size(result), 0)' ELSE '0' END AS size
         FROM pg_class
         WHERE relname IN ('holdfast_guards', 'holdfast_done') AND relnamespace = to_regnamespace(quote_ident(place)) AND relkind = 'r'
           AND pg_get_userbyid(relowner) = current_user AND pg_trigger_depth() > 0 AND current_setting('server_version_num')::int >= 140000
+        ORDER BY owed DESC
     LOOP
-        EXECUTE format('LOCK TABLE %s IN ROW EXCLUSIVE MODE NOWAIT', own.name);
-        deadline := clock_timestamp() + interval '10 ms';
+        PERFORM set_config('holdfast.owed_' || own.oid, '', true);
+        BEGIN
+            EXECUTE format('LOCK TABLE %s IN ROW EXCLUSIVE MODE NOWAIT', own.oid::regclass);
+        EXCEPTION WHEN lock_not_available THEN
+            CONTINUE;
+        END;
+        pages := pg_relation_size(own.oid) / current_setting('block_size')::int;
         -- random() would disturb a session that has called setseed().
-        page := 32 * abs(hashtextextended(deadline::text, txid_current())
-                         % ((pg_relation_size(own.name) - 1) / current_setting('block_size')::int / 32 + 1));
-        LOOP
-            EXECUTE format('DELETE FROM %s WHERE ctid = ANY (ARRAY(SELECT ctid FROM %1$s WHERE ctid >= $1 AND ctid < $2 AND %s LIMIT 200 FOR UPDATE SKIP LOCKED))',
-                           own.name, own.is_expired) USING format('(%s,0)', page)::tid, format('(%s,0)', page + 32)::tid;
-            GET DIAGNOSTICS deleted = ROW_COUNT;
-            EXIT WHEN deleted < 200 OR clock_timestamp() > deadline;
+        page := 64 * abs(hashtextextended(clock_timestamp()::text, txid_current()) % ((pages - 1) / 64 + 1));
+        SELECT 0, 0, NULL INTO seen, all_freed, last_row;
+        WHILE seen < pages LOOP
+            EXECUTE format(batch, own.oid::regclass, own.is_expired, own.size) INTO freed, last_row
+                USING coalesce(last_row, format('(%s,0)', page)::tid), format('(%s,0)', page + 64)::tid;
+            all_freed := all_freed + freed;
+            IF freed < 1000 THEN -- these pages are done
+                SELECT seen + least(pages - page, 64), CASE WHEN page + 64 < pages THEN page + 64 ELSE 0 END, NULL INTO seen, page, last_row;
+            END IF;
+            EXIT WHEN (all_freed >= 1.25 * own.owed OR seen >= own.owed / 8) AND (clock_timestamp() > ends OR seen >= own.owed / 2 AND freed < 64);
         END LOOP;
     END LOOP;
 END $$;

@@ -28,7 +28,7 @@ enum {
 
 /* The procedures that a client calls with its own rights, without their prefix. */
 static const char of_transactions[] =
-    " begin end commit confirm join open close undo end_silent write_mark refuse silence sweep ";
+    " begin end commit confirm join open close undo end_silent write_mark refuse silence sweep_for ";
 static const char of_locks[] = " lock begin_work end_work ";
 
 typedef struct procedures {

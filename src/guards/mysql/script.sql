@@ -16,4 +16,4 @@ SET lock_wait_timeout = @holdfast_own_wait
 ---- earlier_names
 await_name await_outside await_row begin_v2 check_definer check_marks complete digests earlier_holder end_scope
 end_silent_holders end_wait enter has_write is_in_transaction join_v2 leave list_digests lock_holder lock_rows mark_name
-once open_mark open_v2 recheck refuse_stamp refuse_wait takes_over try_once
+once open_mark open_v2 prune_batch prune_tables recheck refuse_stamp refuse_wait takes_over try_once

@@ -132,7 +132,7 @@ def test_other_names_pass_while_it_waits_for_a_transaction(shop: Session) -> Non
 
 def test_the_doctor_tells_a_later_repair_from_damage(shop: Session) -> None:
     [body] = [step for step in re.findall(STEPS, schema("mysql")) if "EXISTS holdfast_prune(" in step]
-    changed = body.replace("TRUE", "FALSE")
+    changed = body.replace("NULL", "64")
     later = re.sub(r"revision \d+", "revision 99", changed)
     for text, finding in (changed, "danger schema: the schema was altered in"), (later, "note schema: a later release"):
         shop("DROP PROCEDURE holdfast_prune")

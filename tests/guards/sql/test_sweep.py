@@ -36,6 +36,8 @@ def add_marks(session, suffix, count, expires_at):
 def add_old_guards(session, count):
     values = "LEFT(SHA2(n, 256), 32), '', 1, 1" if IS_MYSQL else f"MD5(CONCAT(n)), '', '{EXPIRED}'"
     insert(session, "guards", values, count)
+    if not IS_MYSQL:  # the trigger of the commit has renewed them
+        session(f"UPDATE holdfast_guards SET used_at = '{EXPIRED}' WHERE stamp = ''")
 
 
 def use_many_names(session):
@@ -83,6 +85,69 @@ def test_it_passes_over_rows_that_are_in_use(old, new):
     assert new("result", "7 old")
 
 
+@only("mysql")
+@pytest.mark.parametrize("table", ["guards", "done"])
+def test_a_sweep_frees_more_than_was_added(new, table):
+    add_old_guards(new, 8000) if table == "guards" else add_marks(new, "old", 8000, EXPIRED)
+    new("CALL holdfast_sweep_for(5000)")
+    assert new.count(f"holdfast_{table}") < 3000
+
+
+@only("mysql")
+def test_a_sweep_looks_at_more_than_was_added(new):
+    add_marks(new, "kept", 10_000, KEPT)
+    new(f"INSERT INTO holdfast_done VALUES ('old, and the last', '', '', 0, '{EXPIRED}')")
+    new("CALL holdfast_sweep_for(4000)")
+    assert new.count(OLD_MARKS) == 0
+
+
+@only("postgresql")
+@pytest.mark.parametrize("key_bytes, result_bytes, calls", [(16, 1800, 1500), (1800, 16, 1500), (16, 600_000, 20)])
+def test_it_keeps_up_with_large_marks(new, key_bytes, result_bytes, calls):
+    for _ in range(calls):
+        nonce, key = secrets.token_hex(16), secrets.token_hex(key_bytes // 2).encode().hex()
+        new.begin()
+        new("open", nonce, "-", key, "-", 1, 60_000)
+        new("close", nonce, key, secrets.token_hex(result_bytes))
+        new("COMMIT")
+    assert new.count("holdfast_done") < calls / 3
+
+
+def test_a_small_call_does_not_pay_for_all_large_results(new):
+    """No server reads 100 MB in the time of one sweep."""
+    if not IS_MYSQL:
+        new("ALTER TABLE holdfast_done ALTER result SET STORAGE EXTERNAL")
+    result = "REPEAT('x', 1000000)" + ("" if IS_MYSQL else "::bytea")
+    insert(new, "done", f"CONCAT(n, ' old'), '', {result}, '0', '{EXPIRED}'", 100)
+    while new.count(OLD_MARKS) == 100:
+        if IS_MYSQL:
+            sweep(new)
+        else:
+            new.transact("once", secrets.token_hex(8), "", 10**9)
+    assert new.count(OLD_MARKS) > 0
+
+
+@only("mysql")
+@pytest.mark.parametrize("count", [2, 20, 300])
+def test_a_sweep_locks_no_gap_and_no_other_row(old, new, count):
+    """In a small table of mostly old rows, the server would rather scan than look each row up."""
+    new.guard(stamp(1))
+    add_old_guards(new, count)
+    new("CREATE TRIGGER slow AFTER DELETE ON holdfast_guards FOR EACH ROW DO GET_LOCK('go_on', 60)")
+    new("DO GET_LOCK('go_on', 60)")
+    try:
+        sweeping = ThreadPoolExecutor(1).submit(sweep, old)
+        eventually(lambda: new.count("information_schema.processlist WHERE state = 'User lock'"))
+        new.begin()
+        lock(new, "account:1", *(secrets.token_hex(8) for _ in range(100)))
+        new("COMMIT")
+    finally:
+        new("DO RELEASE_LOCK('go_on')")
+        sweeping.result(60)
+        new("DROP TRIGGER slow")
+    assert new.count("holdfast_guards") == 101
+
+
 @without_pooler
 def test_it_needs_no_right_to_delete(new):
     url = new_account(new)
@@ -123,14 +188,14 @@ def test_a_free_name_is_not_busy_while_its_row_is_pruned(url, old, new, call):
 
 @only("mysql")
 def test_a_sweep_is_bounded_and_leaves_the_session_as_it_was(new):
-    add_marks(new, "old", 10_000, EXPIRED)
+    add_marks(new, "old", 20_000, EXPIRED)
     turn = "CONCAT('holdfast_prune_', CRC32(DATABASE()))"
-    settings = f"SELECT @@innodb_lock_wait_timeout, @@lock_wait_timeout, IS_FREE_LOCK({turn})"
+    settings = f"SELECT @@innodb_lock_wait_timeout, @@lock_wait_timeout, @@group_concat_max_len, IS_FREE_LOCK({turn})"
     before = new(settings)
     new("SET autocommit = 0, sql_safe_updates = 1, completion_type = 2")
     sweep(new)
     new("SET TRANSACTION READ WRITE")  # the server refuses this inside a transaction
-    assert new(settings) == before and 9500 <= new.count(OLD_MARKS) <= 9900
+    assert new(settings) == before and 0 < new.count(OLD_MARKS) < 20_000
     new.deposit()
     with refused("LK003.*outside a transaction"):
         sweep(new)
