@@ -41,7 +41,7 @@ func (g *Grant) Guard(ctx context.Context, tx Tx) (err error) {
 	}
 	g.guarded.Store(err == nil)
 	if err == nil {
-		tx.sweepSometimes(ctx, nil)
+		tx.sweepSometimes(ctx, nil, len(stamps))
 	}
 	return g.agent.meter.countRefusal(err)
 }

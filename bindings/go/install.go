@@ -164,7 +164,7 @@ func (db Database[T]) inSession(ctx context.Context, steps func(Session) error) 
 // PruneGuards deletes all expired marks, and guards that were unused for 8 days. It commits in batches, so inside a
 // transaction it returns [ErrTransaction].
 //
-// Few programs need it. PostgreSQL prunes by itself. On MySQL, one call in 64 prunes some rows, if Holdfast can reach a
+// Few programs need it. PostgreSQL prunes by itself. On MySQL, calls prune for their rows, if Holdfast can reach a
 // connection outside the transaction. That is not so for a transaction of [MySQL] without [TakeOverThrough].
 func PruneGuards[T any](ctx context.Context, db Database[T]) error {
 	if err := db.checkExec(ctx); err != nil {

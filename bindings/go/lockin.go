@@ -46,7 +46,7 @@ func LockIn(ctx context.Context, tx Tx, names []string, work func() error, optio
 		return err
 	}
 	if tx.mysql {
-		defer tx.sweepSometimes(ctx, l.pool)
+		defer tx.sweepSometimes(ctx, l.pool, len(l.digests))
 		return l.runOnMySQL(ctx, work)
 	}
 	return l.runOnPostgres(ctx, work)

@@ -6,14 +6,12 @@ import (
 	"context"
 	"database/sql"
 	"errors"
-	"math/rand/v2"
 	"strings"
 	"sync"
 	"time"
 )
 
-// A look ends the silent holders of some names on MySQL, which shows them only outside a transaction. A look
-// without names is a sweep, which prunes some expired rows, and needs the same kind of connection.
+// A look ends the silent holders of some names on MySQL, which shows them only outside a transaction.
 type look struct {
 	list  string // stamps or digests, separated by commas
 	names []string
@@ -26,9 +24,6 @@ func (k look) run(ctx context.Context, server sender) (hasEnded bool, err error)
 	defer cancel()
 	var ended string
 	err = server.Exec(ctx, "ROLLBACK AND NO CHAIN NO RELEASE")
-	if err == nil && k.list == "" {
-		return false, server.Exec(ctx, "CALL holdfast_sweep()")
-	}
 	if err == nil {
 		err = server.Exec(ctx, "CALL holdfast_end_silent('"+k.list+"')")
 	}
@@ -41,7 +36,7 @@ func (k look) run(ctx context.Context, server sender) (hasEnded bool, err error)
 }
 
 func (k look) warnOfFailure(ctx context.Context, err error) {
-	if err == nil || k.list == "" {
+	if err == nil {
 		return
 	}
 	if _, hasRemedy := err.(*Error); !hasRemedy {
@@ -61,11 +56,12 @@ type lookKey struct {
 	list string
 }
 
+const longestQueue = time.Minute // a later call queues again
+
 var queuedLooks sync.Map // from a lookKey to its *queuedLook
 
 // queueIn starts the look in the background, unless the same one is under way.
 func (k look) queueIn(ctx context.Context, pool *sql.DB) *queuedLook {
-	const longestQueue = time.Minute // the next wait in vain queues again
 	key, queued := lookKey{pool, k.list}, &queuedLook{done: make(chan struct{})}
 	if earlier, ok := queuedLooks.LoadOrStore(key, queued); ok {
 		return earlier.(*queuedLook)
@@ -151,24 +147,15 @@ func (tx Tx) knownPool(given *sql.DB) *sql.DB {
 	return nil
 }
 
-func isSweepDue() bool { return rand.N(64) == 0 }
-
-// sweepSometimes is for a call in the application's transaction. Transact has its own sweep.
-func (tx Tx) sweepSometimes(ctx context.Context, given *sql.DB) {
-	if !tx.mysql || !isSweepDue() || tx.enclosing() != nil {
-		return
-	}
-	if pool := tx.knownPool(given); pool != nil {
-		look{}.queueIn(ctx, pool)
-	}
-}
-
 // runLooks uses a connection that Transact still has after its transaction, since other waiters may fill the pool.
 func (r *mysqlRoutines) runLooks(ctx context.Context, server sender) {
 	r.looks.Range(func(_, k any) bool {
 		_, err := k.(look).run(ctx, server)
 		return err == nil
 	})
+	if r.sweepsItself {
+		sweep(ctx, server, r.owed.Swap(0))
+	}
 }
 
 // endSilent rolls back, and ends the transactions of earlier holders that are silent, so that the next call passes.

@@ -53,9 +53,10 @@ func OnceIn(ctx context.Context, tx Tx, key string, work func() ([]byte, error),
 		return nil, fail("HF_ETRANSACTION", "a transaction can run only one OnceIn at a time")
 	}
 	defer inOnce.Delete(tx.identity)
-	defer tx.sweepSometimes(ctx, nil)
 	run := &onceRun{tx: tx, terms: markTerms{req.Digest, int64(req.Keep), newWaitLimit(req.Wait)}}
-	return run.inSavepoint(ctx, func() ([]byte, error) { return run.markAndWork(ctx, key, work) })
+	result, err := run.inSavepoint(ctx, func() ([]byte, error) { return run.markAndWork(ctx, key, work) })
+	tx.sweepSometimes(ctx, nil, 1+len(result)/bytesPerRow)
+	return result, err
 }
 
 // inSavepoint undoes the statements of step if it fails or panics.

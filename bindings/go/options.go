@@ -111,7 +111,7 @@ func Wait(d time.Duration) Option { return func(r *request) { r.Wait = new(milli
 // TakeOverThrough gives [LockIn] a pool of the transaction's database. On MySQL, take-over needs a connection without a
 // transaction to end a silent holder. After a wait in vain, LockIn borrows one from this pool. If it ends a holder within
 // a second, it waits one more second. Otherwise it returns [ErrBusy], and its request stays in the pool's queue. So a
-// pool that the waiters cannot fill is quickest. One call in 64 also prunes through this pool; see [PruneGuards]. The
+// pool that the waiters cannot fill is quickest. Some calls also prune through this pool; see [PruneGuards]. The
 // option has no effect on PostgreSQL.
 //
 // With [Gorm] or inside [Transact], take-over works without this option: the call returns ErrBusy, and a later one

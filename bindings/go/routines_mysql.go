@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 )
 
 // revokeWrites ends the permission to write to protected tables, which holdfast_begin gives and no rollback ends.
@@ -31,10 +32,13 @@ const (
 // mysqlRoutines calls holdfast_begin and one of its two ends.
 type mysqlRoutines struct {
 	scope
-	session Session
-	pool    *sql.DB  // nil unless the session is a reservedSession
-	isPlain bool     // no tracer, hook or adapter is between us and go-sql-driver/mysql
-	looks   sync.Map // by its list, each look that a LockIn of the work has left for the end of the transaction
+	session      Session
+	pool         *sql.DB  // nil unless the session is a reservedSession
+	isPlain      bool     // no tracer, hook or adapter is between us and go-sql-driver/mysql
+	looks        sync.Map // by its list, each look that a LockIn of the work has left for the end of the transaction
+	stamps       int
+	owed         atomic.Int64 // the rows to sweep for after the transaction
+	sweepsItself bool         // on its own connection, and not in the background
 }
 
 func newMySQLRoutines(s scope, session Session) *mysqlRoutines {
@@ -46,6 +50,7 @@ func newMySQLRoutines(s scope, session Session) *mysqlRoutines {
 }
 
 func (r *mysqlRoutines) open(ctx context.Context, p plan) (outcome, error) {
+	r.stamps = len(p.stamps())
 	// If a repeat raises an error, a first call need not read its answer. But a tracer or an adapter may log errors.
 	// It may also have sent a query after BEGIN.
 	flags := 0
@@ -79,8 +84,8 @@ func (r *mysqlRoutines) close(ctx context.Context, stored []byte) (ending, error
 	if err := checkPacket(ctx, r.session, shortestCall+len(r.nonce)+2*len(stored)); err != nil {
 		return ending{}, err
 	}
-	if r.pool == nil && isSweepDue() {
-		r.looks.Store("", look{})
+	if r.owed.Add(drawSweep(max(r.stamps, 1)+len(stored)/bytesPerRow)) > 0 {
+		r.sweepsItself = r.pool == nil || !hasSwept.Swap(true)
 	}
 	if r.isPlain {
 		return ending{commit: func(ctx context.Context) error { return r.closeAndCommit(ctx, stored) }}, nil
@@ -126,10 +131,10 @@ func (r *mysqlRoutines) abandon(ctx context.Context) {
 	r.runLooks(ctx, r.session)
 }
 
-// afterCommit sweeps in the background, so that the locks need not wait. Without a pool, close has left it to confirm.
+// afterCommit sweeps in the background, so that the locks need not wait. Otherwise runLooks has swept.
 func (r *mysqlRoutines) afterCommit(ctx context.Context) {
-	if r.pool != nil && isSweepDue() {
-		look{}.queueIn(ctx, r.pool)
+	if r.pool != nil {
+		sweepThrough(ctx, r.pool, r.owed.Swap(0))
 	}
 }
 

@@ -104,8 +104,10 @@ static int run(lock_plan *plan)
 {
     int status = choose_tag(plan);
 
-    if (plan->call.spare != NULL && plan->dialect == &hf__scope_mysql)
-        hf__sweep_now_and_then(plan->call.spare);
+    if (plan->outer != NULL)
+        hf__tx_session(plan->outer)->added_rows += plan->count;
+    else if (plan->call.spare != NULL && plan->dialect == &hf__scope_mysql)
+        hf__sweep_now_and_then(plan->call.spare, plan->count);
     if (status != HF_OK || (status = lock_and_count(plan)) != HF_OK)
         return status;
     if (plan->dialect != &hf__scope_sqlite)

@@ -143,7 +143,7 @@ static int check_and_run(hf__plan plan, hf_db db, const hf_tx_options *options, 
     if ((status = hf__session_init(&session, db)) == HF_OK && (status = hf__plan_complete(&plan, options)) == HF_OK)
         status = run_with_retries(&plan);
     if (session.has_committed && plan.dialect == &hf__scope_mysql)
-        hf__sweep_now_and_then(&session);
+        hf__sweep_now_and_then(&session, session.added_rows);
     count_outcome(&session, status);
     return hf__session_end(&session, status, err);
 }

@@ -10,7 +10,7 @@ import { watchTakeOvers, type Waiter } from './metrics/take-overs';
 import { checkKey } from './names';
 import { decodeResult, encodeLoosely } from './result';
 import { checkSignal, refuseAbortedWork } from './signals';
-import { endSilentLater, sweepSometimes } from './sql/chores';
+import { endSilentLater, rowsOf, sweepSometimes } from './sql/chores';
 import { surviveEnd } from './sql/connection';
 import { digestOf, finiteKeep, KEEP_MAX, type Mark } from './sql/mark';
 import { OnceScope } from './sql/once-scope';
@@ -67,7 +67,7 @@ export async function guard(
   try {
     await (session.kind === 'driver' ? join(session, stamps) : guardInScope(session, stamps));
     await renewObjects(session, refresh);
-    await sweepSometimes(session);
+    await sweepSometimes(session, stamps.length);
   } catch (error) {
     if (hasSqlState(error, '45205')) await endSilentLater(session, stamps, waiter);
     countRefusal(waiter.meter, error);
@@ -151,7 +151,6 @@ export async function onceIn(
   surviveEnd(session);
   try {
     await session.flush?.(); // earlier writes must not be rolled back with the work
-    await sweepSometimes(session);
     return await runOnce(session, terms, work, options);
   } finally {
     inOnce.delete(session.identity);
@@ -193,6 +192,7 @@ async function workAndClose(session: Session, scope: Scope, work: () => unknown,
     refuseAbortedWork(options.signal);
     const stored = encodeLoosely(value, options.json);
     const result = decodeResult(stored);
+    await sweepSometimes(session, 1 + rowsOf(stored?.length ?? 0));
     await scope.close(stored);
     return result;
   } catch (error) {

@@ -100,7 +100,7 @@ async function askMysql(session: Session, query: string): Promise<string> {
  * Deletes all expired marks, and guards that were unused for 8 days. It commits in batches, and is safe beside running
  * transactions.
  *
- * Few programs need it. PostgreSQL prunes by itself. On MySQL, one call in 64 prunes some rows after its transaction.
+ * Few programs need it. PostgreSQL prunes by itself. On MySQL, calls prune for the rows that they add.
  * With Prisma, Kysely, MikroORM 7 or `adapt()`, only `transaction()` does that, because they hide their connection.
  *
  * @param database as for `installGuards()`

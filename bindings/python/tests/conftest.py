@@ -37,7 +37,7 @@ def private_default_store(tmp_path, monkeypatch):
 @pytest.fixture(autouse=True)
 def no_sweep(monkeypatch):
     """It comes at random, and would disturb a test that counts or interrupts statements."""
-    monkeypatch.setattr(sweep, "is_due", lambda: False)
+    monkeypatch.setattr(sweep, "draw", lambda rows: 0)
 
 
 @pytest.fixture(scope="session")

@@ -70,7 +70,7 @@ def test_retries_share_it_and_the_work_does_not_use_it(bank, local, name, monkey
 @only("pymysql-plain", "pymysql-session", "mysqldb-django")
 @pytest.mark.parametrize("form", ["once_in", "transaction", "lock_in"])
 def test_mysql_is_swept_after_some_calls(bank, local, name, monkeypatch, form):
-    monkeypatch.setattr(sweep, "is_due", lambda: True)
+    monkeypatch.setattr(sweep, "draw", lambda rows: rows)
     with scratch(bank) as new:
         holdfast.once_in(new.db, "old")(new.deposit)()
         new.outside("UPDATE holdfast_done SET expires_at = '2001-01-01'")
@@ -84,3 +84,18 @@ def test_mysql_is_swept_after_some_calls(bank, local, name, monkeypatch, form):
             )()
         assert new.outside("SELECT count(*) FROM holdfast_done WHERE name = 'old'") == 0 and new.balance == 2
         holdfast.prune_guards(new.db)  # it raises if a transaction was left open
+
+
+@only("pymysql-session", "mysqldb-django")
+def test_the_calls_of_a_transaction_share_one_sweep(bank, name, monkeypatch):
+    sweeps = []
+
+    async def pay(debtor, execute):
+        sweeps.append(debtor.owed_rows)
+
+    monkeypatch.setattr(sweep, "draw", lambda rows: rows)
+    monkeypatch.setattr(sweep, "pay", pay)
+    with bank.begun():
+        holdfast.lock_in(bank.db, name, name + "b", name + "c")
+        holdfast.once_in(bank.db, name)(lambda: bytes(5 * sweep.BYTES_PER_ROW))()
+    assert sweeps == [3 + 1 + 5]

@@ -12,7 +12,8 @@
 
 #define KEY_HAS_MARK 31006 /* LK006 */
 #define LARGE_STATEMENT (128u << 10)
-#define CALLS_PER_SWEEP 64
+#define ROWS_PER_SWEEP 64
+#define BYTES_PER_ROW 4096
 
 /* The flags of holdfast_begin's last argument. */
 enum { RAISES_UNLESS_RUN = 1, HAS_NOT_READ = 4 };
@@ -76,6 +77,7 @@ static int check_size(hf__session *session, size_t len)
 
 static int commit(hf__scope *scope)
 {
+    scope->session->added_rows += (scope->stamps.count ? scope->stamps.count : 1) + scope->result.len / BYTES_PER_ROW;
     hf__routine_begin(scope, "CALL holdfast_end");
     hf__routine_add_result(scope);
     hf__routine_add_number(scope, 0); /* no witness, since no statement can come before the commit */
@@ -90,9 +92,15 @@ static void roll_back(hf__session *session)
     hf__session_clean_up(session, "ROLLBACK" AND_NOTHING_ELSE);
 }
 
-void hf__sweep_now_and_then(hf__session *idle)
+/* Most small calls do not sweep, and the others make up for them. */
+void hf__sweep_now_and_then(hf__session *idle, size_t rows)
 {
-    if (hf__random_below(CALLS_PER_SWEEP) == 0 && !hf__session_try(idle, "CALL holdfast_sweep()", NULL, 0))
+    char sql[64];
+
+    if ((size_t)hf__random_below(ROWS_PER_SWEEP) >= rows)
+        return;
+    snprintf(sql, sizeof sql, "CALL holdfast_sweep_for(%zu)", rows > ROWS_PER_SWEEP ? rows : ROWS_PER_SWEEP);
+    if (!hf__session_try(idle, sql, NULL, 0))
         hf__session_try(idle, "ROLLBACK" AND_NOTHING_ELSE, NULL, 0); /* an interrupted procedure runs no handler */
 }
 

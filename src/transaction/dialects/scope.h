@@ -54,8 +54,8 @@ typedef struct hf__scope_dialect {
 
 extern const hf__scope_dialect hf__scope_postgresql, hf__scope_mysql, hf__scope_sqlite;
 
-/* On MySQL, one call in 64 prunes a few rows. The session has no transaction. A failure is ignored. */
-void hf__sweep_now_and_then(hf__session *idle);
+/* On MySQL, prunes for the rows that a call has added. The session has no transaction. A failure is ignored. */
+void hf__sweep_now_and_then(hf__session *idle, size_t rows);
 
 /* These build the call of a routine in scope->sql, and send it. The nonce is always its first argument. */
 void hf__routine_begin(hf__scope *scope, const char *verb_and_name);

@@ -14,6 +14,7 @@ typedef struct hf__session {
     hf__occupancy *occupancy;  /* on SQLite, while the open transaction is this call's own */
     int64_t        exposed_us; /* since when take-over can end the open transaction, or HF_NEVER_US */
     bool           has_committed;
+    size_t         added_rows; /* on MySQL: those that the sweep after the commit is for */
 } hf__session;
 
 /* The second also refuses a connection that is inside a transaction. Call hf__session_end() in any case. */

@@ -21,6 +21,7 @@ import faults
 import lock_faults
 import programs
 import progress
+import pruning
 import terms
 import transaction_lock
 from database import LAST_RELEASE, SERVERS, Database, connect, execute, serve
@@ -115,7 +116,7 @@ def cells_of(bench):
     for name, function in (FEATURES | DEPLOYMENTS[bench.database.dialect]).items():
         yield "features", name, form, function
     yield from cases_of(bench)
-    for module in terms, faults, progress, programs:
+    for module in terms, faults, progress, programs, pruning:
         yield from ((module.__name__, *cell) for cell in module.cells_of(bench))
     yield from (("lock", *cell) for cell in transaction_lock.cells_of(bench))
     # These come last, because the table stays protected.

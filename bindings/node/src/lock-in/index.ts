@@ -91,7 +91,7 @@ async function lockAround(session: Session, terms: Terms, work: () => Promise<un
       throw error;
     });
     await held.end();
-    if (!enclosingOf(session)) await sweepSometimes(session);
+    await sweepSometimes(session, terms.digests.length);
     return result;
   } catch (error) {
     return await turn.fail(error);

@@ -6,15 +6,37 @@ import { connectionOf } from './connection';
 import type { Session } from './session';
 import { run, selectText } from './statements';
 
-export const SWEEP = 'CALL holdfast_sweep()';
+const ROWS_PER_SWEEP = 64;
+const BYTES_PER_ROW = 4096;
 
-/** PostgreSQL prunes by itself. */
-export function isSweepDue({ dialect }: Session): boolean {
-  return dialect === 'mysql' && Math.random() < 1 / 64;
+/** The calls of a transaction share one sweep, which is for this many rows. */
+const owedRows = new WeakMap<object, number>();
+
+/** The further rows that a result counts as. */
+export function rowsOf(resultBytes: number): number {
+  return Math.floor(resultBytes / BYTES_PER_ROW);
 }
 
-export async function sweepSometimes(transaction: Session): Promise<void> {
-  if (isSweepDue(transaction)) await afterTransaction(transaction, (connection) => run(connection, SWEEP));
+/** Most small calls owe nothing, and the others make up for them. PostgreSQL prunes by itself. */
+export function drawSweep({ dialect, identity }: Session, rows: number): boolean {
+  if (dialect !== 'mysql' || Math.random() * ROWS_PER_SWEEP >= rows) return false;
+  owedRows.set(identity, (owedRows.get(identity) ?? 0) + Math.max(rows, ROWS_PER_SWEEP));
+  return true;
+}
+
+/** Gives the statement for what the transaction owes, if it owes anything. The caller must send it. */
+export function takeSweep({ identity }: Session): string | undefined {
+  const rows = owedRows.get(identity);
+  return owedRows.delete(identity) ? `CALL holdfast_sweep_for(${rows})` : undefined;
+}
+
+/** If the library hides its connection, only an enclosing `transaction()` sweeps. */
+export async function sweepSometimes(transaction: Session, rows: number): Promise<void> {
+  if (!drawSweep(transaction, rows)) return;
+  await afterTransaction(transaction, async (connection) => {
+    const sweep = takeSweep(transaction);
+    if (sweep) await run(connection, sweep);
+  });
 }
 
 /** Follows a guard that has waited in vain, so that the next one passes. */

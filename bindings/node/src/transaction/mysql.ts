@@ -4,7 +4,7 @@
  * tables.
  */
 import { beforeEnd } from '../sql/before-end';
-import { isSweepDue, SWEEP, sweepSometimes } from '../sql/chores';
+import { drawSweep, rowsOf, sweepSometimes, takeSweep } from '../sql/chores';
 import { connectionOf } from '../sql/connection';
 import { codeOf } from '../sql/refusals';
 import { Scope, type Answer, type Terms } from '../sql/scope';
@@ -44,7 +44,8 @@ export class MysqlScope extends Scope implements OuterScope {
     try {
       const answer = await this.call(`holdfast_confirm('${this.nonce}')`, 'committed', session);
       if (answer !== 'committed') throw unknownAnswer('holdfast_confirm', answer);
-      if (isSweepDue(session)) await tryToRun(session, END_TRANSACTION, SWEEP);
+      const sweep = takeSweep(this.session);
+      if (sweep) await tryToRun(session, END_TRANSACTION, sweep);
       return answer;
     } catch (error) {
       if (codeOf(error) === 'LK013') return 'rolled back';
@@ -77,7 +78,9 @@ export class MysqlScope extends Scope implements OuterScope {
   protected override async sendClose(result: string): Promise<Answer> {
     const answer = await this.call(`holdfast_end('${this.nonce}', '${result}', ${this.#needsWitness})`, 'closed');
     this.#stopWatching?.();
-    if (!this.#needsWitness) await sweepSometimes(this.session);
+    const rows = Math.max(this.terms.stamps.length, 1) + rowsOf(result.length / 2);
+    if (this.#needsWitness) drawSweep(this.session, rows);
+    else await sweepSometimes(this.session, rows);
     return answer;
   }
 

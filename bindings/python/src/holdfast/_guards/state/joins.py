@@ -35,6 +35,7 @@ class Joins:
     needs_proof = False  # whether the commit must check that PostgreSQL has not failed the transaction
     handled: object = None  # in Django: the exception that was being handled at the first lock
     hides_rollback = False  # in Django: whether atomic() will roll back although the program has not asked for it
+    owed_rows = 0  # on MySQL: the rows that the sweep after the transaction is for
     depth = 1  # in Django: how many atomic() blocks are open, down to the one that is the transaction
 
     def __init__(

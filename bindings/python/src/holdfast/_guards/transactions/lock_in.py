@@ -184,7 +184,7 @@ class Locking:
             permission.confirm(self._entry, self._digests)
         if is_new and not self._is_bare:
             await flow.call(flow.watch_work)
-        await flow.sweep_later()
+        await flow.sweep_later(len(self._digests))
         return True
 
     # The permission

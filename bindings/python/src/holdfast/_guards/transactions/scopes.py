@@ -16,7 +16,7 @@ from ..drivers.driver_state import DriverState
 from ..sql.mark import Mark
 from ..sql.statements import to_bytes
 from ..support.blocking import complete
-from . import loss_rule
+from . import loss_rule, sweep
 from .cron_edits import Labels, covering_mark
 from .open_close import Bracket, lock_row, open_bracket, undo_all
 from .steps import Discard, Flow
@@ -61,7 +61,7 @@ class _Scope[T]:
             value = await self._open()
             self._stop_checks = flow.database.check_saves()
             flow.begin_block()
-            await flow.sweep_later()
+            await flow.sweep_later(max(len(flow.stamps), 1))
             return value
         except BaseException as error:
             await self.__aexit__(None, error, None)
@@ -80,6 +80,8 @@ class _Scope[T]:
         await self._flow.call(self._flow.database.prepare_close)
         for step in self._flow.before_close:
             await step()
+        if rows := len(stored) // sweep.BYTES_PER_ROW:
+            await self._flow.sweep_later(rows)
         await self._bracket.close(stored)
 
     async def _commit(self) -> None:

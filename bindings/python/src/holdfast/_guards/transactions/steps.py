@@ -115,6 +115,7 @@ class Flow:
         self.holder: tuple[Any, Grant] | None = None  # the block's lock, and its grant
         self.before_close: list[Callable[[], Awaitable[None]]] = []  # these follow a block that has not raised
         self.at_end: list[Callable[[], Awaitable[None]]] = []  # these follow the block's commit or rollback
+        self.owed_rows = 0  # on MySQL: the rows that the sweep after the block is for
         self.is_enclosed = self.database.is_enclosed()
         self.is_retrying = retrying  # whether `retries` is given, even as 0
         self._send = self.database.send
@@ -221,7 +222,7 @@ class Flow:
         if database.dialect == "mysql":
             await self._permit(sorted(stamps))
         await self.call(database.load_under_join, self.objects, stamps)
-        await self.sweep_later()
+        await self.sweep_later(len(stamps))
         joins = database.watch_end(self.awaited)
         if new:
             await self.call(self.watch_work)
@@ -292,18 +293,25 @@ class Flow:
     async def look_later(self, look: take_over.Look) -> bool:
         return await self._after_transaction(partial(look.after_call, name=self._name))
 
-    async def sweep_later(self) -> None:
-        if self.database.dialect == "mysql" and sweep.is_due():
-            await self._after_transaction(sweep.through)
+    async def sweep_later(self, rows: int) -> None:
+        database = self.database
+        if database.dialect != "mysql" or not (owed := sweep.draw(rows)):
+            return
+        debtor = self._own_block() if isinstance(database, DriverState) else database.watch_end(self.awaited)
+        if debtor and (debtor.owed_rows or await self._after_transaction(partial(sweep.pay, debtor))):
+            debtor.owed_rows += owed
+
+    def _own_block(self) -> Flow | None:
+        """Return the flow that has begun this transaction, if there is one."""
+        return next((block for block in self.enclosing()[:1] if not block.is_nested), None)
 
     async def _after_transaction(self, step: Callable[[take_over.Execute], Coroutine[Any, Any, None]]) -> bool:
         """Take a step on this connection once its transaction has ended. Return False if that end will go unseen."""
         database = self.database
         if isinstance(database, DriverState):
-            blocks = [block for block in self.enclosing()[:1] if not block.is_nested]
-            for block in blocks:
+            if block := self._own_block():
                 block.at_end.append(partial(step, self.execute))
-            return bool(blocks)
+            return block is not None
         execute = partial(awaiting, await self.call(database.driver_row))
         database.watch_end(self.awaited).looks.append(lambda: complete(step(execute)))
         return True

@@ -1,18 +1,28 @@
 # SPDX-License-Identifier: MIT
-"""MySQL cannot prune by itself, so a few calls delete some expired rows after their transaction."""
+"""MySQL cannot prune by itself, so calls delete expired rows after their transaction, for the rows that they add."""
 
 import os
 from contextlib import suppress
+from typing import Protocol
 
 from ..take_over import Execute
 
-_ONE_IN = 64
+BYTES_PER_ROW = 4096
+_ROWS_PER_SWEEP = 64
 
 
-def is_due() -> bool:
-    return os.urandom(1)[0] % _ONE_IN == 0
+class Debtor(Protocol):
+    """A transaction, whose calls share one sweep."""
+
+    owed_rows: int
 
 
-async def through(execute: Execute) -> None:
+def draw(rows: int) -> int:
+    """Return the rows that a call must sweep for. Most small calls get 0, and the others make up for them."""
+    return max(rows, _ROWS_PER_SWEEP) if rows and os.urandom(1)[0] % _ROWS_PER_SWEEP < rows else 0
+
+
+async def pay(debtor: Debtor, execute: Execute) -> None:
+    rows, debtor.owed_rows = debtor.owed_rows, 0
     with suppress(Exception):  # the call has its outcome already
-        await execute("CALL holdfast_sweep()")
+        await execute(f"CALL holdfast_sweep_for({rows})")

@@ -22,8 +22,10 @@ public final class Daemons {
         REPORTS.execute(step);
     }
 
-    public static void start(String name, Runnable task) {
-        thread(name, task).start();
+    public static Thread start(String name, Runnable task) {
+        Thread thread = thread(name, task);
+        thread.start();
+        return thread;
     }
 
     /** Returns an executor that needs no shutdown, because its one thread ends when it is idle. */

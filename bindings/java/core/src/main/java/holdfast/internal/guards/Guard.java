@@ -16,8 +16,8 @@ public final class Guard {
     private Guard() {}
 
     public static void send(Connection connection, List<String> stamps, Deadline deadline, TakeOver takeOver) {
+        Database database = Database.single(connection);
         try {
-            Database database = Database.single(connection);
             List<String> sorted = stamps.stream().sorted().toList();
             takeOver.watch(database, () -> {
                 if (database.isMysql) guardOnMysql(database, sorted, deadline.rest(), takeOver);
@@ -31,6 +31,7 @@ public final class Guard {
         }
         LockedRows rows = LockedRows.of(connection);
         if (rows != null) rows.addGuard(stamps);
+        else Sweep.sometimesThrough(null, database, stamps.size());
     }
 
     /** Without a savepoint, PostgreSQL would answer a commit after a refusal with a silent rollback. */

@@ -133,7 +133,7 @@ public final class LockIn {
                 ? wait -> permission.lock(digests, List.of(), wait, work != null)
                 : wait -> lockOnPostgresql(database, tag, wait, true);
         join(database, null, request);
-        Sweep.sometimesThrough(pool, database);
+        Sweep.sometimesThrough(pool, database, digests.size());
         boolean wasInWork = isInWork();
         try {
             Framework.CURRENT.forgetReads(refresh);

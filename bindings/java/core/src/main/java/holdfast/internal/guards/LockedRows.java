@@ -27,6 +27,8 @@ public final class LockedRows {
     public TransactionOwner owner = TransactionOwner.CALLER;
     /** Null unless {@link #prove} has failed, so that nothing has committed. */
     public RuntimeException failure;
+    /** On MySQL, the rows that the sweep after the transaction is for. */
+    long owedRows;
 
     private final List<Runnable> endActions = new ArrayList<>();
     /** The stamp of each guard, and the digest of each transaction lock. */
@@ -37,7 +39,6 @@ public final class LockedRows {
         database = Database.single(connection);
         this.dataSource = dataSource;
         permission = new Permission(database);
-        Sweep.sometimesAfter(this);
         OPEN.get().add(this);
     }
 
@@ -90,7 +91,10 @@ public final class LockedRows {
 
     /** Notes rows that a routine has locked. Returns whether any of them is new. */
     public boolean add(List<String> stampsOrDigests) {
-        return entries.addAll(stampsOrDigests);
+        int before = entries.size();
+        entries.addAll(stampsOrDigests);
+        Sweep.sometimesAfter(this, entries.size() - before);
+        return entries.size() > before;
     }
 
     /** Notes the guard of a join. */

@@ -77,7 +77,7 @@ public final class OnceIn {
         Savepoint savepoint = Savepoint.ifPossible(database);
         try {
             byte[] done = Refusals.during(Tally.PROCESS, this::findOrOpen);
-            T result = done == null ? runAndComplete(codec, work) : codec.decode(mark.key(), done);
+            T result = done == null ? runAndComplete(codec, work, rows) : codec.decode(mark.key(), done);
             if (savepoint != null) savepoint.release();
             if (done != null) Tally.PROCESS.count(Figure.TX_REPEATED);
             return result;
@@ -117,7 +117,7 @@ public final class OnceIn {
         return text.chars().filter(letter -> letter == '?').count();
     }
 
-    private <T, E extends Exception> T runAndComplete(Encoding<T> codec, Work<T, E> work) throws E {
+    private <T, E extends Exception> T runAndComplete(Encoding<T> codec, Work<T, E> work, LockedRows rows) throws E {
         try {
             if (managed != null) prepareManaged();
             hasBegun = true;
@@ -125,6 +125,9 @@ public final class OnceIn {
             Cancellation.requireNone(mark.key());
             Encoding.Encoded<T> encoded = codec.encode(mark.key(), result);
             scope.close(encoded.stored());
+            int added = 1 + Sweep.rowsOf(encoded.stored());
+            if (rows != null) Sweep.sometimesAfter(rows, added);
+            else Sweep.sometimesThrough(null, database, added);
             return encoded.result();
         } catch (Throwable error) {
             scope.forget(error);

@@ -17,6 +17,7 @@ public final class OwnedScope {
     public final Database database;
 
     private final DataSource dataSource;
+    private final LockedRows rows;
     private final Permission permission;
     private final Scope scope;
     /** Null behind an unknown wrapper. */
@@ -31,6 +32,7 @@ public final class OwnedScope {
     /** The mark may be null. */
     public OwnedScope(DataSource dataSource, LockedRows rows, Mark mark) {
         this.dataSource = dataSource;
+        this.rows = rows;
         permission = rows.permission;
         database = rows.database;
         scope = new Scope(database, mark);
@@ -66,6 +68,7 @@ public final class OwnedScope {
         if (database.isMysql) {
             witness = scope.end(stored, needsWitness);
             permission.afterClear();
+            Sweep.sometimesAfter(rows, (rows.count() == 0 ? 1 : 0) + Sweep.rowsOf(stored)); // a lock has drawn already
         } else if (needsWitness) {
             witness = scope.closeWithWitness(stored);
         } else {
