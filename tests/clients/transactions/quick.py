@@ -13,7 +13,8 @@ SIDE_ROWS = """
     node/pg/postgresql node/mysql2/mariadb go/pgx/postgresql c/libmariadb-scripts/mariadb c/sqlite3/sqlite
     c/libpqxx/postgresql
 """.split()
-SIDE_CELLS = (r"terms:|faults:|programs:|pruning: prunes|cases: (done|inside|an?-.*mark)|features: (round|missing)|"
+SIDE_CELLS = (r"terms:|faults:|programs:|pruning: prunes|cases: (done|inside|an?-.*mark)|"
+              r"features: (round|missing)|"
               r"mistakes: (swallowed-error|inner-roll)|"
               r"protected: (correct|no-lock|late-error|late-roll|lock-in-permission$)|lock: lock-in-old-and-new-name")
 # A main row has only these cells of the transaction lock.
