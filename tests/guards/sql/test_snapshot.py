@@ -130,6 +130,13 @@ def test_after_a_write_a_new_name_and_the_connections_own_leave_no_snapshot(call
     caller("end_work", outer, 2)
 
 
+def test_a_session_that_keeps_no_diagnostics_learns_of_its_old_snapshot(caller, old):
+    caller("SET max_error_count = 0")
+    caller.balance()
+    with refused("LK008|1020"):
+        take_after_a_wait(LOCKS["work"], caller, old)
+
+
 def test_a_set_after_a_write_locks_no_gap(caller, old):
     caller(OTHER)
     LOCKS["locks"](caller)

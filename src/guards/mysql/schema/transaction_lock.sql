@@ -147,8 +147,9 @@ BEGIN
     DECLARE step, written BIGINT;
     DECLARE digest VARBINARY(32);
     DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN
-        GET DIAGNOSTICS CONDITION 1 written = MYSQL_ERRNO;
-        CALL holdfast_explain_lock(written);
+        DECLARE failure INT;
+        GET DIAGNOSTICS CONDITION 1 failure = MYSQL_ERRNO;
+        CALL holdfast_explain_lock(failure);
         RESIGNAL;
     END;
 

@@ -13,6 +13,7 @@ from typing import NoReturn
 from ..._errors import Done, Mismatch, TransactionError
 from ..._result import Outcome
 from ..drivers.database import Database, Row
+from ..drivers.driver_state import DriverState
 from ..refusals import is_missing_savepoint, is_too_large, refuse_early_end, text_of
 from ..sql.mark import Mark
 from ..sql.statements import to_bytes
@@ -168,7 +169,7 @@ class _OwnMySQLBracket(_ServerBracket):
         flags = _RAISES if raises else 0
         if self._flow.is_enclosed:
             await self._flow.guard(stamps)
-        elif driver is self._flow.database and driver.autocommits():  # so this call has just sent BEGIN
+        elif isinstance(self._flow.database, DriverState) and driver.autocommits():  # so this call has just sent BEGIN
             flags |= _HAS_NOT_READ
         driver.has_permission = True  # the reply may be lost
         try:
