@@ -37,8 +37,11 @@ static bool begins_with(const char *sql, const char *word)
     return strncmp(sql, word, strlen(word)) == 0;
 }
 
-/* The length of what does not count at the start of `sql`. MariaDB takes a comment that begins with M! for code. */
-static size_t ignored_length(const char *sql, bool is_mariadb)
+/* MySQL and MariaDB each take their own kind of comment for code, and store that code without the comment's marks. */
+typedef enum reading { AS_WRITTEN, AS_MARIADB, AS_MYSQL } reading;
+
+/* The length of what does not count at the start of `sql`. */
+static size_t ignored_length(const char *sql, reading way)
 {
     static const char *const removed[] = {"_ascii", "_binary", "_utf8mb4", "/*M!", "*/"};
 
@@ -46,7 +49,11 @@ static size_t ignored_length(const char *sql, bool is_mariadb)
         return 1;
     if (begins_with(sql, "-- "))
         return strcspn(sql, "\n");
-    if (begins_with(sql, "/*") && !(is_mariadb && begins_with(sql, "/*M!")) && strstr(sql + 2, "*/") != NULL)
+    if (way == AS_MYSQL && begins_with(sql, "/*!80000"))
+        return strlen("/*!80000");
+    if (way == AS_MYSQL && *sql == '\'') /* its catalog shows a doubled quote as one */
+        return 1;
+    if (begins_with(sql, "/*") && !(way == AS_MARIADB && begins_with(sql, "/*M!")) && strstr(sql + 2, "*/") != NULL)
         return (size_t)(strstr(sql + 2, "*/") - sql);
     for (size_t i = 0; i < sizeof removed / sizeof removed[0]; i++)
         if (begins_with(sql, removed[i]))
@@ -55,12 +62,12 @@ static size_t ignored_length(const char *sql, bool is_mariadb)
 }
 
 /* FNV-1a of the characters that count. */
-static uint64_t fingerprint(const char *sql, bool is_mariadb)
+static uint64_t fingerprint(const char *sql, reading way)
 {
     uint64_t hash = UINT64_C(0xcbf29ce484222325);
 
     while (*sql != '\0') {
-        size_t ignored = ignored_length(sql, is_mariadb);
+        size_t ignored = ignored_length(sql, way);
 
         if (ignored == 0)
             hash = (hash ^ (unsigned char)*sql++) * UINT64_C(0x100000001b3);
@@ -69,19 +76,19 @@ static uint64_t fingerprint(const char *sql, bool is_mariadb)
     return hash;
 }
 
-/* MariaDB stores the code of its comments without their marks. */
 bool hf__is_same_sql(const char *ours, const char *stored)
 {
-    uint64_t found = fingerprint(stored, false);
+    uint64_t found = fingerprint(stored, AS_WRITTEN);
 
-    return found == fingerprint(ours, false) || found == fingerprint(ours, true);
+    return found == fingerprint(ours, AS_WRITTEN) || found == fingerprint(ours, AS_MARIADB) ||
+           fingerprint(stored, AS_MYSQL) == fingerprint(ours, AS_MYSQL);
 }
 
 bool hf__is_listed_sql(const char *list, const char *name, const char *stored)
 {
     char line[96];
 
-    snprintf(line, sizeof line, "\n%s %016" PRIx64, name, fingerprint(stored, false));
+    snprintf(line, sizeof line, "\n%s %016" PRIx64, name, fingerprint(stored, AS_WRITTEN));
     return strstr(list, line) != NULL;
 }
 

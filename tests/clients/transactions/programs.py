@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Generated programs that are right on MySQL without any lock. Each gets an unrelated lock in front, and runs in a crowd.
+"""Generated programs that are right on MySQL without any lock. Each runs in a crowd, behind an unrelated lock.
 
 A program first locks the rows of some concerts, with FOR UPDATE or an UPDATE. It may then make a sale, or settle the
 sales, which rests on gap locks. Only then does it count each concert's tickets with a plain read, and number its own

@@ -144,10 +144,9 @@ BEGIN
     DECLARE signature BIGINT DEFAULT (CONNECTION_ID() ^ CRC32(CONCAT(@@hostname, @@port))) & 4294967295;
     DECLARE next_digest INT DEFAULT 1;
     DECLARE left_ms BIGINT DEFAULT wait_ms;
-    DECLARE step, written BIGINT;
+    DECLARE step, written, failure BIGINT;
     DECLARE digest VARBINARY(32);
     DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN
-        DECLARE failure INT;
         GET DIAGNOSTICS CONDITION 1 failure = MYSQL_ERRNO;
         CALL holdfast_explain_lock(failure);
         RESIGNAL;
