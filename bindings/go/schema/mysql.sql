@@ -176,19 +176,13 @@ BEGIN
     SELECT variable_value INTO rollbacks FROM performance_schema.session_status WHERE variable_name = 'Handler_savepoint_rollback';
 END
 ----
--- Call it before a lock uses any table. It sets @holdfast_snapshot to 'none' if the transaction has none for certain, to
--- 'unknown' if a rollback to holdfast_probe would close a snapshot that this call opens, or else to 'possible'.
+-- On MySQL, call it before a lock uses any table. It sets @holdfast_snapshot to 'none' if the transaction has none for certain,
+-- to 'unknown' if a rollback to holdfast_probe may close a snapshot that this call opens, or else to 'possible'.
 CREATE PROCEDURE IF NOT EXISTS holdfast_probe(is_for_set BOOLEAN)
 probing: BEGIN
     DECLARE EXIT HANDLER FOR 1305 CALL holdfast_need_transaction();
 
-    IF TRUE /*!80000 AND FALSE */ THEN
-        SET @holdfast_snapshot = IF(TRUE /*M! AND @@in_transaction */, 'possible', 'none');
-        IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
-            CALL holdfast_need_transaction();
-        END IF;
-        LEAVE probing;
-    ELSEIF NOT @@autocommit THEN
+    IF NOT @@autocommit THEN
         BEGIN
             DECLARE EXIT HANDLER FOR 1227, 1766 BEGIN END; -- the assignment changes nothing, but fails after BEGIN or the use of a table
             SET /*!80000 session_track_gtids = @@session_track_gtids, */ @holdfast_snapshot = 'none';
@@ -211,8 +205,8 @@ probing: BEGIN
     END IF;
 END
 ----
--- Fails with the error 1020 if the snapshot does not show a row that the caller has locked, and whose `uses` is `newest`. It
--- may free the row and lock it again, within what is left of the wait. The caller restores innodb_lock_wait_timeout.
+-- On MySQL, fails with the error 1020 if the snapshot does not show a row that the caller has locked, and whose `uses` is `newest`.
+-- It may free the row and lock it again, within what is left of the wait. The caller restores innodb_lock_wait_timeout.
 --
 -- A row that has had no holder, or that this connection has signed, needs no such check.
 CREATE PROCEDURE IF NOT EXISTS holdfast_check_snapshot(digest VARBINARY(32), INOUT newest BIGINT, began DATETIME(3), wait_ms BIGINT)
@@ -226,8 +220,7 @@ checking: BEGIN
             LEAVE checking;
         END IF;
     END IF;
-    /*M! SET STATEMENT innodb_snapshot_isolation = ON FOR */
-    SELECT MAX(uses) INTO seen FROM holdfast_guards WHERE name = digest /*M! FOR UPDATE */;
+    SELECT MAX(uses) INTO seen FROM holdfast_guards WHERE name = digest;
     IF (seen = newest) IS NOT TRUE THEN
         SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1020;
     ELSEIF @holdfast_snapshot = 'unknown' THEN
@@ -456,8 +449,13 @@ BEGIN
 
     IF LEFT(bytes, 1) = _binary'+' THEN
         SET next_stamp = 2;
-    ELSE
+    ELSEIF FALSE /*!80000 OR TRUE */ THEN
         CALL holdfast_probe(LENGTH(bytes) > 87);
+    ELSE
+        SET @holdfast_snapshot = IF(TRUE /*M! AND @@in_transaction */, 'possible', 'none');
+        IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
+            CALL holdfast_need_transaction();
+        END IF;
     END IF;
     guarding: LOOP
         BEGIN
@@ -477,16 +475,17 @@ BEGIN
             IF (@holdfast_snapshot = 'none') IS NOT TRUE THEN
                 BEGIN
                     DECLARE newest BIGINT;
-                    -- A stale stamp has its own refusal below, which keeps the transaction.
                     /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
-                    SELECT IF(stamp > mine, 0, uses) INTO newest FROM holdfast_guards WHERE name = digest FOR UPDATE;
-                    IF newest >> 26 & 4294967295 <> signature AND newest > 0 THEN
+                    SELECT IF(stamp > mine, NULL, uses) INTO newest FROM holdfast_guards WHERE name = digest FOR UPDATE;
+                    IF newest IS NULL THEN -- this refusal keeps the transaction, so it comes first
+                        CALL holdfast_explain_stamp(mine);
+                    ELSEIF /*M! FALSE AND */ newest >> 26 & 4294967295 <> signature AND newest > 0 THEN
                         CALL holdfast_check_snapshot(digest, newest, began, wait_ms);
                     END IF;
                 END;
             END IF;
             -- It admits the same stamp, or a higher one that is recent. MariaDB pays for each mention of a variable here.
-            /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
+            /*M! SET STATEMENT innodb_snapshot_isolation = ON FOR */
             UPDATE holdfast_guards
             SET stamp = mine, used_s = UNIX_TIMESTAMP(), uses = (((uses >> 58) + 1) MOD 31) << 58 | signature << 26 | ((uses + 1) & 33554431)
             WHERE name = digest AND STRCMP(mine, stamp) IN (0, UNIX_TIMESTAMP() - SUBSTR(mine, 58, 10) BETWEEN -86400 AND 604799);
@@ -946,28 +945,37 @@ BEGIN
     ROLLBACK TO holdfast_probe; -- it frees the row, if the transaction has done nothing else
 END
 ----
+-- Removes the records and the permissions of these tags.
+CREATE PROCEDURE IF NOT EXISTS holdfast_drop_tags(tags LONGBLOB)
+BEGIN
+    DECLARE next_tag, of_entry INT DEFAULT 1;
+    DECLARE tag VARBINARY(32);
+
+    WHILE next_tag + 31 <= LENGTH(tags) DO
+        SET tag = SUBSTR(tags, next_tag, 32), next_tag = next_tag + 33, of_entry = LOCATE(CONCAT(_binary'[', tag), @holdfast_passed),
+            @holdfast_works = NULLIF(INSERT(@holdfast_works, LOCATE(tag, @holdfast_works), 93, LEFT(X'00', 0)), LEFT(X'00', 0));
+        IF of_entry THEN
+            IF @holdfast_is_indexed THEN
+                CALL holdfast_index(tag, SUBSTRING_INDEX(SUBSTR(@holdfast_passed, of_entry + 34), _binary']', 1), FALSE);
+            END IF;
+            SET @holdfast_passed = NULLIF(CONCAT(LEFT(@holdfast_passed, of_entry - 1),
+                SUBSTR(@holdfast_passed, LOCATE(_binary']', @holdfast_passed, of_entry) + 1)), LEFT(X'00', 0));
+        END IF;
+    END WHILE;
+END
+----
 -- Takes the permissions of these tags back. If it `proves`, it fails unless the first tag has kept its lock.
 CREATE PROCEDURE IF NOT EXISTS holdfast_end_work(tags LONGBLOB, proves INT)
 COMMENT 'revision 03'
-BEGIN
-    DECLARE next_tag INT DEFAULT 1;
+ending: BEGIN
     DECLARE record VARBINARY(93) DEFAULT SUBSTR(@holdfast_works, LOCATE(LEFT(tags, 32), @holdfast_works), 93);
     DECLARE is_kept BOOLEAN;
 
-    WHILE next_tag + 31 <= LENGTH(tags) DO
-        BEGIN
-            DECLARE of_entry INT DEFAULT LOCATE(CONCAT(_binary'[', SUBSTR(tags, next_tag, 32)), @holdfast_passed);
-            SET @holdfast_works = NULLIF(INSERT(@holdfast_works, LOCATE(SUBSTR(tags, next_tag, 32), @holdfast_works), 93, LEFT(X'00', 0)), LEFT(X'00', 0)),
-                next_tag = next_tag + 33;
-            IF of_entry THEN
-                IF @holdfast_is_indexed THEN
-                    CALL holdfast_index(SUBSTR(@holdfast_passed, of_entry + 1, 32), SUBSTRING_INDEX(SUBSTR(@holdfast_passed, of_entry + 34), _binary']', 1), FALSE);
-                END IF;
-                SET @holdfast_passed = NULLIF(CONCAT(LEFT(@holdfast_passed, of_entry - 1),
-                    SUBSTR(@holdfast_passed, LOCATE(_binary']', @holdfast_passed, of_entry) + 1)), LEFT(X'00', 0));
-            END IF;
-        END;
-    END WHILE;
+    IF record = @holdfast_works AND @holdfast_passed = CONCAT(_binary'[', tags, _binary',', SUBSTR(record, 33, 32), _binary']') THEN
+        SET @holdfast_works = NULL, @holdfast_passed = NULL; -- the usual case: the session's only call, for one name
+    ELSE
+        CALL holdfast_drop_tags(tags);
+    END IF;
     IF @holdfast_completion IS NOT NULL AND @holdfast_passed IS NULL THEN
         SET completion_type = @holdfast_completion, @holdfast_completion = NULL;
     END IF;
@@ -984,7 +992,7 @@ BEGIN
         BEGIN
             DECLARE EXIT HANDLER FOR 1305 SET is_kept = IF(proves = 2, FALSE, NULL);
             RELEASE SAVEPOINT holdfast_work;
-            SET is_kept = TRUE;
+            LEAVE ending;
         END;
     END IF;
     IF proves AND is_kept IS NULL AND SUBSTR(record, 84) = CRC32(DATABASE()) THEN
@@ -1077,7 +1085,14 @@ BEGIN
     ELSEIF @holdfast_session_wait IS NOT NULL THEN
         CALL holdfast_end_work('-', 0);
     END IF;
-    CALL holdfast_probe(LENGTH(digests) > 32);
+    IF FALSE /*!80000 OR TRUE */ THEN
+        CALL holdfast_probe(LENGTH(digests) > 32);
+    ELSE
+        SET @holdfast_snapshot = IF(TRUE /*M! AND @@in_transaction */, 'possible', 'none');
+        IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
+            CALL holdfast_need_transaction();
+        END IF;
+    END IF;
     IF @holdfast_passed IS NOT NULL OR @holdfast_works IS NOT NULL THEN
         SET stamps = CONCAT_WS(_binary',', stamps, @holdfast_passed, @holdfast_works);
         -- A library may have rolled back under an earlier call, which then could not end.

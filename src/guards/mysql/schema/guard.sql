@@ -43,8 +43,13 @@ BEGIN
 
     IF LEFT(bytes, 1) = _binary'+' THEN
         SET next_stamp = 2;
-    ELSE
+    ELSEIF FALSE /*!80000 OR TRUE */ THEN
         CALL holdfast_probe(LENGTH(bytes) > 87);
+    ELSE
+        SET @holdfast_snapshot = IF(TRUE /*M! AND @@in_transaction */, 'possible', 'none');
+        IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
+            CALL holdfast_need_transaction();
+        END IF;
     END IF;
     guarding: LOOP
         BEGIN
@@ -64,16 +69,17 @@ BEGIN
             IF (@holdfast_snapshot = 'none') IS NOT TRUE THEN
                 BEGIN
                     DECLARE newest BIGINT;
-                    -- A stale stamp has its own refusal below, which keeps the transaction.
                     /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
-                    SELECT IF(stamp > mine, 0, uses) INTO newest FROM holdfast_guards WHERE name = digest FOR UPDATE;
-                    IF newest >> 26 & 4294967295 <> signature AND newest > 0 THEN
+                    SELECT IF(stamp > mine, NULL, uses) INTO newest FROM holdfast_guards WHERE name = digest FOR UPDATE;
+                    IF newest IS NULL THEN -- this refusal keeps the transaction, so it comes first
+                        CALL holdfast_explain_stamp(mine);
+                    ELSEIF /*M! FALSE AND */ newest >> 26 & 4294967295 <> signature AND newest > 0 THEN
                         CALL holdfast_check_snapshot(digest, newest, began, wait_ms);
                     END IF;
                 END;
             END IF;
             -- It admits the same stamp, or a higher one that is recent. MariaDB pays for each mention of a variable here.
-            /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
+            /*M! SET STATEMENT innodb_snapshot_isolation = ON FOR */
             UPDATE holdfast_guards
             SET stamp = mine, used_s = UNIX_TIMESTAMP(), uses = (((uses >> 58) + 1) MOD 31) << 58 | signature << 26 | ((uses + 1) & 33554431)
             WHERE name = digest AND STRCMP(mine, stamp) IN (0, UNIX_TIMESTAMP() - SUBSTR(mine, 58, 10) BETWEEN -86400 AND 604799);

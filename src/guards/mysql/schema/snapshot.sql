@@ -9,19 +9,13 @@ BEGIN
     SELECT variable_value INTO rollbacks FROM performance_schema.session_status WHERE variable_name = 'Handler_savepoint_rollback';
 END
 ----
--- Call it before a lock uses any table. It sets @holdfast_snapshot to 'none' if the transaction has none for certain, to
--- 'unknown' if a rollback to holdfast_probe would close a snapshot that this call opens, or else to 'possible'.
+-- On MySQL, call it before a lock uses any table. It sets @holdfast_snapshot to 'none' if the transaction has none for certain,
+-- to 'unknown' if a rollback to holdfast_probe may close a snapshot that this call opens, or else to 'possible'.
 CREATE PROCEDURE IF NOT EXISTS holdfast_probe(is_for_set BOOLEAN)
 probing: BEGIN
     DECLARE EXIT HANDLER FOR 1305 CALL holdfast_need_transaction();
 
-    IF TRUE /*!80000 AND FALSE */ THEN
-        SET @holdfast_snapshot = IF(TRUE /*M! AND @@in_transaction */, 'possible', 'none');
-        IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
-            CALL holdfast_need_transaction();
-        END IF;
-        LEAVE probing;
-    ELSEIF NOT @@autocommit THEN
+    IF NOT @@autocommit THEN
         BEGIN
             DECLARE EXIT HANDLER FOR 1227, 1766 BEGIN END; -- the assignment changes nothing, but fails after BEGIN or the use of a table
             SET /*!80000 session_track_gtids = @@session_track_gtids, */ @holdfast_snapshot = 'none';
@@ -44,8 +38,8 @@ probing: BEGIN
     END IF;
 END
 ----
--- Fails with the error 1020 if the snapshot does not show a row that the caller has locked, and whose `uses` is `newest`. It
--- may free the row and lock it again, within what is left of the wait. The caller restores innodb_lock_wait_timeout.
+-- On MySQL, fails with the error 1020 if the snapshot does not show a row that the caller has locked, and whose `uses` is `newest`.
+-- It may free the row and lock it again, within what is left of the wait. The caller restores innodb_lock_wait_timeout.
 --
 -- A row that has had no holder, or that this connection has signed, needs no such check.
 CREATE PROCEDURE IF NOT EXISTS holdfast_check_snapshot(digest VARBINARY(32), INOUT newest BIGINT, began DATETIME(3), wait_ms BIGINT)
@@ -59,8 +53,7 @@ checking: BEGIN
             LEAVE checking;
         END IF;
     END IF;
-    /*M! SET STATEMENT innodb_snapshot_isolation = ON FOR */
-    SELECT MAX(uses) INTO seen FROM holdfast_guards WHERE name = digest /*M! FOR UPDATE */;
+    SELECT MAX(uses) INTO seen FROM holdfast_guards WHERE name = digest;
     IF (seen = newest) IS NOT TRUE THEN
         SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1020;
     ELSEIF @holdfast_snapshot = 'unknown' THEN

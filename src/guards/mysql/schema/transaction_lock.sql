@@ -26,28 +26,37 @@ BEGIN
     ROLLBACK TO holdfast_probe; -- it frees the row, if the transaction has done nothing else
 END
 ----
+-- Removes the records and the permissions of these tags.
+CREATE PROCEDURE IF NOT EXISTS holdfast_drop_tags(tags LONGBLOB)
+BEGIN
+    DECLARE next_tag, of_entry INT DEFAULT 1;
+    DECLARE tag VARBINARY(32);
+
+    WHILE next_tag + 31 <= LENGTH(tags) DO
+        SET tag = SUBSTR(tags, next_tag, 32), next_tag = next_tag + 33, of_entry = LOCATE(CONCAT(_binary'[', tag), @holdfast_passed),
+            @holdfast_works = NULLIF(INSERT(@holdfast_works, LOCATE(tag, @holdfast_works), 93, LEFT(X'00', 0)), LEFT(X'00', 0));
+        IF of_entry THEN
+            IF @holdfast_is_indexed THEN
+                CALL holdfast_index(tag, SUBSTRING_INDEX(SUBSTR(@holdfast_passed, of_entry + 34), _binary']', 1), FALSE);
+            END IF;
+            SET @holdfast_passed = NULLIF(CONCAT(LEFT(@holdfast_passed, of_entry - 1),
+                SUBSTR(@holdfast_passed, LOCATE(_binary']', @holdfast_passed, of_entry) + 1)), LEFT(X'00', 0));
+        END IF;
+    END WHILE;
+END
+----
 -- Takes the permissions of these tags back. If it `proves`, it fails unless the first tag has kept its lock.
 CREATE PROCEDURE IF NOT EXISTS holdfast_end_work(tags LONGBLOB, proves INT)
 COMMENT 'revision 03'
-BEGIN
-    DECLARE next_tag INT DEFAULT 1;
+ending: BEGIN
     DECLARE record VARBINARY(93) DEFAULT SUBSTR(@holdfast_works, LOCATE(LEFT(tags, 32), @holdfast_works), 93);
     DECLARE is_kept BOOLEAN;
 
-    WHILE next_tag + 31 <= LENGTH(tags) DO
-        BEGIN
-            DECLARE of_entry INT DEFAULT LOCATE(CONCAT(_binary'[', SUBSTR(tags, next_tag, 32)), @holdfast_passed);
-            SET @holdfast_works = NULLIF(INSERT(@holdfast_works, LOCATE(SUBSTR(tags, next_tag, 32), @holdfast_works), 93, LEFT(X'00', 0)), LEFT(X'00', 0)),
-                next_tag = next_tag + 33;
-            IF of_entry THEN
-                IF @holdfast_is_indexed THEN
-                    CALL holdfast_index(SUBSTR(@holdfast_passed, of_entry + 1, 32), SUBSTRING_INDEX(SUBSTR(@holdfast_passed, of_entry + 34), _binary']', 1), FALSE);
-                END IF;
-                SET @holdfast_passed = NULLIF(CONCAT(LEFT(@holdfast_passed, of_entry - 1),
-                    SUBSTR(@holdfast_passed, LOCATE(_binary']', @holdfast_passed, of_entry) + 1)), LEFT(X'00', 0));
-            END IF;
-        END;
-    END WHILE;
+    IF record = @holdfast_works AND @holdfast_passed = CONCAT(_binary'[', tags, _binary',', SUBSTR(record, 33, 32), _binary']') THEN
+        SET @holdfast_works = NULL, @holdfast_passed = NULL; -- the usual case: the session's only call, for one name
+    ELSE
+        CALL holdfast_drop_tags(tags);
+    END IF;
     IF @holdfast_completion IS NOT NULL AND @holdfast_passed IS NULL THEN
         SET completion_type = @holdfast_completion, @holdfast_completion = NULL;
     END IF;
@@ -64,7 +73,7 @@ BEGIN
         BEGIN
             DECLARE EXIT HANDLER FOR 1305 SET is_kept = IF(proves = 2, FALSE, NULL);
             RELEASE SAVEPOINT holdfast_work;
-            SET is_kept = TRUE;
+            LEAVE ending;
         END;
     END IF;
     IF proves AND is_kept IS NULL AND SUBSTR(record, 84) = CRC32(DATABASE()) THEN
@@ -157,7 +166,14 @@ BEGIN
     ELSEIF @holdfast_session_wait IS NOT NULL THEN
         CALL holdfast_end_work('-', 0);
     END IF;
-    CALL holdfast_probe(LENGTH(digests) > 32);
+    IF FALSE /*!80000 OR TRUE */ THEN
+        CALL holdfast_probe(LENGTH(digests) > 32);
+    ELSE
+        SET @holdfast_snapshot = IF(TRUE /*M! AND @@in_transaction */, 'possible', 'none');
+        IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
+            CALL holdfast_need_transaction();
+        END IF;
+    END IF;
     IF @holdfast_passed IS NOT NULL OR @holdfast_works IS NOT NULL THEN
         SET stamps = CONCAT_WS(_binary',', stamps, @holdfast_passed, @holdfast_works);
         -- A library may have rolled back under an earlier call, which then could not end.
