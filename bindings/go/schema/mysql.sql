@@ -177,8 +177,9 @@ BEGIN
 END
 ----
 -- On MySQL, call it before a lock uses any table. It sets @holdfast_snapshot to 'none' if the transaction has none for certain,
--- to 'unknown' if a rollback to holdfast_probe may close a snapshot that this call opens, or else to 'possible'.
-CREATE PROCEDURE IF NOT EXISTS holdfast_probe(is_for_set BOOLEAN)
+-- to 'unknown' if a rollback to holdfast_probe may close a snapshot that this call opens, or else to 'possible'. If it
+-- `must_decide`, it takes longer, and never says 'unknown'.
+CREATE PROCEDURE IF NOT EXISTS holdfast_probe(must_decide BOOLEAN)
 probing: BEGIN
     DECLARE EXIT HANDLER FOR 1305 CALL holdfast_need_transaction();
 
@@ -191,8 +192,8 @@ probing: BEGIN
     END IF;
     SAVEPOINT holdfast_probe;
     ROLLBACK TO holdfast_probe;
-    SET @holdfast_snapshot = IF(is_for_set, 'possible', 'unknown');
-    IF is_for_set THEN
+    SET @holdfast_snapshot = IF(must_decide, 'possible', 'unknown');
+    IF must_decide THEN
         BEGIN
             DECLARE earlier, later BIGINT DEFAULT 0;
             CALL holdfast_count_rollbacks(earlier);
@@ -1023,6 +1024,9 @@ waiting: BEGIN
     DECLARE wait_ms, has_row, inserter, last_inserter, misses BIGINT DEFAULT 0;
     DECLARE CONTINUE HANDLER FOR 1178, 1305 BEGIN END; -- MariaDB refuses savepoints after a read of an Aria table
 
+    IF @holdfast_snapshot = 'unknown' THEN -- the slower probe delays nobody now, but a check under the lock would
+        CALL holdfast_probe(TRUE);
+    END IF;
     SAVEPOINT holdfast_waiting;
     REPEAT
         -- The pause lets an INSERT finish, because FOR UPDATE would lock the gap of a missing row.

@@ -10,8 +10,9 @@ BEGIN
 END
 ----
 -- On MySQL, call it before a lock uses any table. It sets @holdfast_snapshot to 'none' if the transaction has none for certain,
--- to 'unknown' if a rollback to holdfast_probe may close a snapshot that this call opens, or else to 'possible'.
-CREATE PROCEDURE IF NOT EXISTS holdfast_probe(is_for_set BOOLEAN)
+-- to 'unknown' if a rollback to holdfast_probe may close a snapshot that this call opens, or else to 'possible'. If it
+-- `must_decide`, it takes longer, and never says 'unknown'.
+CREATE PROCEDURE IF NOT EXISTS holdfast_probe(must_decide BOOLEAN)
 probing: BEGIN
     DECLARE EXIT HANDLER FOR 1305 CALL holdfast_need_transaction();
 
@@ -24,8 +25,8 @@ probing: BEGIN
     END IF;
     SAVEPOINT holdfast_probe;
     ROLLBACK TO holdfast_probe;
-    SET @holdfast_snapshot = IF(is_for_set, 'possible', 'unknown');
-    IF is_for_set THEN
+    SET @holdfast_snapshot = IF(must_decide, 'possible', 'unknown');
+    IF must_decide THEN
         BEGIN
             DECLARE earlier, later BIGINT DEFAULT 0;
             CALL holdfast_count_rollbacks(earlier);

@@ -104,6 +104,9 @@ waiting: BEGIN
     DECLARE wait_ms, has_row, inserter, last_inserter, misses BIGINT DEFAULT 0;
     DECLARE CONTINUE HANDLER FOR 1178, 1305 BEGIN END; -- MariaDB refuses savepoints after a read of an Aria table
 
+    IF @holdfast_snapshot = 'unknown' THEN -- the slower probe delays nobody now, but a check under the lock would
+        CALL holdfast_probe(TRUE);
+    END IF;
     SAVEPOINT holdfast_waiting;
     REPEAT
         -- The pause lets an INSERT finish, because FOR UPDATE would lock the gap of a missing row.
