@@ -684,7 +684,7 @@ BEGIN
 
     BEGIN
         -- MariaDB refuses savepoints after a read of an Aria table.
-        DECLARE EXIT HANDLER FOR 1178 IF hex_key = '-' THEN RESIGNAL; ELSE SET slot = slot + 8; END IF;
+        DECLARE EXIT HANDLER FOR 1178 BEGIN IF hex_key = '-' THEN RESIGNAL; ELSE SET slot = slot + 8; END IF; END;
         CALL holdfast_savepoint('set', slot);
     END;
     BEGIN
