@@ -115,7 +115,7 @@ def waiters(bank):
     """Return how many transactions wait for a transaction lock."""
     if bank.dialect == "postgresql":
         return bank.outside("SELECT count(*) FROM pg_locks WHERE NOT granted")
-    waits = "info LIKE 'INSERT INTO holdfast_guards%' OR info LIKE 'SELECT % FROM holdfast_guards % FOR UPDATE'"
+    waits = "info LIKE '%INSERT INTO holdfast_guards%' OR info LIKE '%SELECT % FROM holdfast_guards % FOR UPDATE'"
     return bank.outside(
         f"SELECT count(*) FROM information_schema.processlist WHERE ({waits}) AND id <> CONNECTION_ID()"
     )

@@ -286,7 +286,8 @@ class OnceInDatabase[Job: Outcome](_OfJob[Job]):
 
     async def _opening(self) -> None:
         if self._any_run:  # the guards come first, since only they can end a run whose holder has gone silent
-            await lock_row(self._flow, self._stamps, self._any_run, self._is_own)
+            with self._flow.database.block_driver.hearing(self._flow.report_take_over):
+                await lock_row(self._flow, self._stamps, self._any_run, self._is_own)
         await self._open_mark(self._stamps)
 
     async def _close(self) -> None:
