@@ -101,7 +101,8 @@ async function askMysql(session: Session, query: string): Promise<string> {
  * transactions.
  *
  * Few programs need it. PostgreSQL prunes by itself. On MySQL, calls prune for the rows that they add.
- * With Prisma, Kysely, MikroORM 7 or `adapt()`, only `transaction()` does that, because they hide their connection.
+ * With Prisma, Kysely, MikroORM 7 or `adapt()`, which hide their connection, only `transaction()` does that, and a
+ * `lockIn()` with `takeOverThrough`.
  *
  * @param database as for `installGuards()`
  * @throws HoldfastError `HF_ETRANSACTION` inside a transaction, or if the routines are missing

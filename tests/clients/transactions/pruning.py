@@ -7,7 +7,7 @@ import uuid
 from proxy import PATIENCE
 from trial import Wrong
 
-HIDE_THE_END = ("dbapi", "prisma")  # after their own transactions, the client has no connection
+HIDE_THE_END = ("dbapi", "mikroorm")  # after their own transactions, the client has neither a connection nor a pool
 
 
 def new_names(count):

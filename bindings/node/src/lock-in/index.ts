@@ -4,7 +4,6 @@ import { hasCode, HoldfastError } from '../error';
 import { countRefusal } from '../metrics/outcomes';
 import { watchTakeOvers } from '../metrics/take-overs';
 import { listNames } from '../names';
-import { sweepSometimes } from '../sql/chores';
 import { surviveEnd } from '../sql/connection';
 import { transactionOf } from '../sql/recognise';
 import { hasLibraryEnded, refuseResultCache, type Session } from '../sql/session';
@@ -12,6 +11,7 @@ import { enclosingOf } from '../transaction/enclosing';
 import { withFreshCache } from './cache';
 import { lockOnMysql } from './mysql';
 import { lockOnPostgresql } from './postgresql';
+import { sweepAfterLock } from './sweep';
 import { noTransaction, termsOf, type Held, type LockInOptions, type Terms } from './terms';
 import { Turn } from './turn';
 
@@ -91,7 +91,7 @@ async function lockAround(session: Session, terms: Terms, work: () => Promise<un
       throw error;
     });
     await held.end();
-    await sweepSometimes(session, terms.digests.length);
+    await sweepAfterLock(session, terms);
     return result;
   } catch (error) {
     return await turn.fail(error);

@@ -21,7 +21,8 @@ export interface LockInOptions extends RefreshOption {
    * A pool of mysql2 or mariadb for the transaction's database. On MySQL, take-over needs a connection outside a
    * transaction. After a wait in vain, the call ends a silent holder through this pool, and waits one more second. If
    * the pool gives no connection within a second, the call fails with `HF_BUSY`, and its request stays in the pool's
-   * queue. A separate pool of one connection avoids that queue.
+   * queue. A separate pool of one connection avoids that queue. If the transaction's library hides its connection,
+   * some calls also prune through this pool.
    *
    * The option is not needed with TypeORM, Sequelize or MikroORM, or in a `transaction()`. There the call fails with
    * `HF_BUSY` and then ends the holder, so that a later call passes. For that, an adapted library needs the same
