@@ -351,6 +351,7 @@ class TransactionLockTest {
     void anOldSnapshotIsRefusedUnlessTheCallCanBeginAgain() throws Exception {
         inCrowd(8, () -> cashier.withSnapshot(id, () -> service.deposit(Library.JPA, id)));
         HoldfastException refusal = assertCode("HF_RETRY", () -> cashier.withSnapshot(newName(), () -> {
+            jdbc.queryForObject("SELECT COUNT(*) FROM account", Integer.class);
             inBackground(() -> cashier.locked(id, this::write)).get();
             return service.deposit(Library.JPA, id);
         }));
