@@ -21,7 +21,7 @@ class MultiLock(Lock):
         members: The tuple of its locks, in the order in which they were given.
     """
 
-    def __init__(self, members: Sequence[Lock], wait_ms: int, on_lost: OnLost | None) -> None:
+    def __init__(self, members: Sequence[Lock], wait_ms: int, on_lost: OnLost | None, lock_only: bool) -> None:
         if not members:
             raise InvalidArgument("all() needs at least one lock")
         if any(type(member) is not Lock or member._reentrant for member in members):
@@ -29,11 +29,12 @@ class MultiLock(Lock):
         targets = [member._targets[0] for member in members]
         if len({(connection.resolve(), spec.name) for connection, spec in targets}) < len(targets):
             raise InvalidArgument("a name is listed twice in all(), and would wait for itself")
-        super().__init__(targets, wait_ms, on_lost, reentrant=False)
+        lock_only = lock_only or all(member._lock_only for member in members)
+        super().__init__(targets, wait_ms, on_lost, reentrant=False, lock_only=lock_only)
         self.members = tuple(members)
 
     def __reduce__(self) -> tuple[object, ...]:
-        return MultiLock, (self.members, self._wait_ms, self._on_lost)
+        return MultiLock, (self.members, self._wait_ms, self._on_lost, self._lock_only)
 
     @property
     def fence(self) -> int:
@@ -44,6 +45,9 @@ class MultiLock(Lock):
     def stamp(self) -> str:
         """Raises Unsupported, because each member has its own stamp. Read `lock.members[0].stamp` instead."""
         raise Unsupported("all() has one stamp per member; use lock.members[i]")
+
+    def _follows_writes(self, index: int) -> bool:
+        return not (self._lock_only or self.members[index]._lock_only)
 
     def _note_contender(self, caller: Caller) -> None:
         super()._note_contender(caller)

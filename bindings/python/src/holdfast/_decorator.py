@@ -240,18 +240,20 @@ class PerCall:
         timeout: Seconds | None = None,
         within: Seconds | None = None,
         retries: int | None = None,
+        lock_only: bool = False,
     ) -> PerCall:
         """Return a decorator that also runs each call in a guarded transaction.
 
-        `db`, `refresh`, `timeout`, `within` and `retries` are the arguments of `Lock.transaction()`. Only a
-        decorator from `once()` takes `lock`, as in `Once.transaction()`. `db`, `refresh` and `lock` may be functions of
-        the call's arguments.
+        `db`, `refresh`, `timeout`, `within`, `retries` and `lock_only` are the arguments of `Lock.transaction()`. Only
+        a decorator from `once()` takes `lock`, as in `Once.transaction()`. `db`, `refresh` and `lock` may be functions
+        of the call's arguments.
         """
 
         def make(db: Any, held: Any, objects: Any, *parts: object) -> object:
             locks = [] if lock is None else [held]
-            form = self._make(*parts)
-            return form.transaction(db, *locks, refresh=objects, timeout=timeout, within=within, retries=retries)
+            return self._make(*parts).transaction(
+                db, *locks, refresh=objects, timeout=timeout, within=within, retries=retries, lock_only=lock_only
+            )
 
         return PerCall(make, deferred(db), deferred(lock), deferred(refresh), *self._parts)
 

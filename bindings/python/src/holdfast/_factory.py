@@ -45,6 +45,13 @@ class Options(TypedDict, total=False):
     fair: bool
     note: str | None
     on_lost: OnLost | None
+    lock_only: bool
+
+
+class _AllOptions(TypedDict, total=False):
+    timeout: Seconds | None
+    on_lost: OnLost | None
+    lock_only: bool
 
 
 class _OnceOptions(Options, total=False):
@@ -93,6 +100,9 @@ class Factory:
                 was acquired by `async with` or `acquire_async()`, it runs in that event loop. After a blocking acquire,
                 it runs in a new thread. Without it, the logger "holdfast" reports a loss only at the release. A fixed
                 `lease` or a `max_hold` may run out on purpose, so that loss is logged only if no LockLost reaches you.
+            lock_only: If true, the lock ignores your transactions, as that of redis-py does: it ends at its release,
+                even if an open transaction has written under it. See `Lock`. It is also the default for the same option
+                of this lock's `transaction()` and `join()`.
             reentrant: If true, the owner may acquire the name again, as with `threading.RLock`, and only the owner may
                 release it. The owner may re-enter through any reentrant lock object of the same store and name. The
                 `lease`, `max_hold` and `min_hold` of the outermost acquire apply.
@@ -169,12 +179,12 @@ class Factory:
         )
 
     @overload
-    def all(self, *locks: Members, timeout: Seconds | None = None, on_lost: OnLost | None = None) -> MultiLock: ...
+    def all(self, *locks: Members, **options: Unpack[_AllOptions]) -> MultiLock: ...
     @overload
+    def all(self, *locks: Callable[..., Members], **options: Unpack[_AllOptions]) -> PerCall: ...
     def all(
-        self, *locks: Callable[..., Members], timeout: Seconds | None = None, on_lost: OnLost | None = None
-    ) -> PerCall: ...
-    def all(self, *locks: Any, timeout: Seconds | None = None, on_lost: OnLost | None = None) -> MultiLock | PerCall:
+        self, *locks: Any, timeout: Seconds | None = None, on_lost: OnLost | None = None, lock_only: bool = False
+    ) -> MultiLock | PerCall:
         """Return a `MultiLock`, which acquires all of several locks or none of them.
 
         It holds some of the locks for at most one server timeout while it waits for the others, so two callers cannot
@@ -186,6 +196,7 @@ class Factory:
                 names or locks; see `PerCall`.
             timeout: The longest wait for all of the locks. The default is the shortest timeout that any of them has.
             on_lost: A function that is called when any of the locks is lost, as for `lock()`.
+            lock_only: If true, each of the locks has this option of `lock()`.
 
         Raises:
             InvalidArgument: There is no lock, or a name is listed twice.
@@ -193,11 +204,12 @@ class Factory:
         """
         if namers := [item for item in locks if callable(item) and not isinstance(item, Lock)]:
             fixed = [item for item in locks if item not in namers]
-            return PerCall(lambda *built: self.all(*fixed, *built, timeout=timeout, on_lost=on_lost), *namers)
+            options = _AllOptions(timeout=timeout, on_lost=on_lost, lock_only=lock_only)
+            return PerCall(lambda *built: self.all(*fixed, *built, **options), *namers)
         given = [lock for item in locks for lock in ([item] if isinstance(item, (Lock, str, bytes)) else item)]
         members = [lock if isinstance(lock, Lock) else self.lock(encode_name(lock)) for lock in given]
         shortest_ms = min((member._wait_ms for member in members), default=FOREVER)
-        return MultiLock(members, timeout_ms(timeout, shortest_ms), on_lost)
+        return MultiLock(members, timeout_ms(timeout, shortest_ms), on_lost, lock_only)
 
     @overload
     def once(self, name: Name, *, request: Request | None = None, **options: Unpack[_OnceOptions]) -> Once: ...
@@ -326,4 +338,5 @@ class Factory:
         )
         if client := self._connection.resolve().current():
             Claim(client, spec.beside_database())  # reports a wrong name or option here, and not at the first acquire
-        return Lock([(self._connection, spec)], timeout_ms(options.get("timeout")), options.get("on_lost"), reentrant)
+        wait_ms, lock_only = timeout_ms(options.get("timeout")), options.get("lock_only", False)
+        return Lock([(self._connection, spec)], wait_ms, options.get("on_lost"), reentrant, lock_only)

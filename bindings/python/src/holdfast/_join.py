@@ -21,6 +21,7 @@ class Joinable(Protocol):
 
     _targets: Sequence[Address]
     _wait_ms: int
+    _lock_only: bool
 
     @property
     def name(self) -> str: ...
@@ -121,11 +122,12 @@ def start(
     refresh: Iterable[object],
     timeout: Seconds | None,
     within: Seconds | None,
+    lock_only: bool,
     awaited: bool,
 ) -> Coroutine[Any, Any, Any]:
     """Return the coroutine of a join. This is a plain function, so that it sees the calling task."""
     caller = Caller().register()
-    flow = Flow(caller, lock._meter(), db, refresh, limit_of(timeout, within), awaited)
+    flow = Flow(caller, lock._meter(), db, refresh, limit_of(timeout, within), awaited, lock_only or lock._lock_only)
     wait_ms = timeout_ms(timeout, DEFAULT_WAIT_MS if lock._wait_ms == FOREVER and within is None else lock._wait_ms)
     flow.limit_by(lock._wait_ms)
     return _join(lock, flow, caller, wait_ms, awaited)

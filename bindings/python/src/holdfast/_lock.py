@@ -86,7 +86,7 @@ class Lock(TransactionalLock):
     _has_explained_owned = False
 
     def __reduce__(self) -> tuple[object, ...]:
-        return Lock, (self._targets, self._wait_ms, self._on_lost, self._reentrant)
+        return Lock, (self._targets, self._wait_ms, self._on_lost, self._reentrant, self._lock_only)
 
     def __repr__(self) -> str:
         state = "locked" if self._grants.held() else "unlocked"
@@ -179,7 +179,8 @@ class Lock(TransactionalLock):
         """
         journal: Journal = []
         try:
-            _plain.watch(self._acquire(Caller().register(), journal, self._wait_for(blocking, timeout), pin=True))
+            grant = self._acquire(Caller().register(), journal, self._wait_for(blocking, timeout), pin=True)
+            _plain.watch(grant, self._follows_writes)
         except BaseException as error:
             undo_entry(self, journal)
             if isinstance(error, Busy):
@@ -217,7 +218,7 @@ class Lock(TransactionalLock):
 
         async def acquire() -> bool:
             try:
-                _plain.watch(await self._acquire_async(caller, wait_ms, pin=True))
+                _plain.watch(await self._acquire_async(caller, wait_ms, pin=True), self._follows_writes)
             except Busy:
                 return False
             return True
@@ -297,6 +298,7 @@ class Lock(TransactionalLock):
         timeout: Seconds | None = None,
         within: Seconds | None = None,
         retries: int | None = None,
+        lock_only: bool = False,
     ) -> Transaction[Self]:
         """Return a `Transaction`: a context manager and decorator that runs a guarded transaction under this lock.
 
@@ -332,6 +334,8 @@ class Lock(TransactionalLock):
                 a conflict in the work or in the commit raises SerializationFailure, and not the driver's exception,
                 which becomes its `__cause__`. That also holds if your code has wrapped the driver's exception, as with
                 `raise ... from`. Each new try follows a random pause of at most half a second.
+            lock_only: If true, Holdfast leaves your ORM alone: it reloads only the objects in `refresh`, and checks no
+                save, cache, replica or second database. The guard stays, since it is what this call is for.
 
         Raises:
             Busy: The lock or the guard was not free in time.
@@ -341,7 +345,7 @@ class Lock(TransactionalLock):
                 transaction.
             Unsupported: The grant has no stamp.
         """
-        return Transaction(self, db, refresh, limit_of(timeout, within), retries)
+        return Transaction(self, db, refresh, limit_of(timeout, within), retries, lock_only or self._lock_only)
 
     def join(
         self,
@@ -350,6 +354,7 @@ class Lock(TransactionalLock):
         refresh: Iterable[object] = (),
         timeout: Seconds | None = None,
         within: Seconds | None = None,
+        lock_only: bool = False,
     ) -> Lock:
         """Acquire the lock and run the guard inside a transaction that is already open. Return the held lock.
 
@@ -368,7 +373,7 @@ class Lock(TransactionalLock):
 
         Args:
             db: A connection of Django inside `atomic()`, or a Session or Connection of SQLAlchemy.
-            refresh: Objects from before the lock, as for `transaction()`.
+            refresh, lock_only: These are the arguments of `transaction()`.
             within, timeout: The longest wait for the lock and the guard together. The default is the lock's own
                 timeout. Without any limit, each of the two waits lasts at most 10 s.
 
@@ -381,7 +386,7 @@ class Lock(TransactionalLock):
             TransactionError: The message names a mistake, such as a missing schema.
             Unsupported: The grant has no stamp.
         """
-        held: Lock = complete(_join.start(self, db, refresh, timeout, within, awaited=False))
+        held: Lock = complete(_join.start(self, db, refresh, timeout, within, lock_only, awaited=False))
         return held
 
     def join_async(
@@ -391,12 +396,13 @@ class Lock(TransactionalLock):
         refresh: Iterable[object] = (),
         timeout: Seconds | None = None,
         within: Seconds | None = None,
+        lock_only: bool = False,
     ) -> Coroutine[Any, Any, Lock]:
-        """Like `join()`, for asyncio, with the same `refresh`, `timeout` and `within`.
+        """Like `join()`, for asyncio, with the same `refresh`, `timeout`, `within` and `lock_only`.
 
         `db` is an AsyncSession or AsyncConnection of SQLAlchemy.
         """
-        return _join.start(self, db, refresh, timeout, within, awaited=True)
+        return _join.start(self, db, refresh, timeout, within, lock_only, awaited=True)
 
     def __call__[Function: Callable[..., Any]](self, function: Function) -> Function:
         """Decorate `function`, which may be a coroutine function, so that each call holds the lock. See `PerCall`."""
@@ -418,7 +424,8 @@ class Lock(TransactionalLock):
 
     def _only(self, targets: Sequence[Address]) -> Lock:
         """Return a lock that has only these of this lock's targets."""
-        return self if len(targets) == len(self._targets) else Lock(targets, self._wait_ms, self._on_lost, False)
+        is_whole = len(targets) == len(self._targets)
+        return self if is_whole else Lock(targets, self._wait_ms, self._on_lost, False, self._lock_only)
 
     # For threading.Condition
 

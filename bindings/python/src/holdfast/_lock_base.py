@@ -69,7 +69,12 @@ class LockBase(Stamped):
     """The state of a lock object, its with statement, and the steps behind the public methods of `Lock`."""
 
     def __init__(
-        self, targets: Sequence[Address], wait_ms: int, on_lost: Callable[[Any], object] | None, reentrant: bool
+        self,
+        targets: Sequence[Address],
+        wait_ms: int,
+        on_lost: Callable[[Any], object] | None,
+        reentrant: bool,
+        lock_only: bool = False,
     ) -> None:
         if on_lost is not None and not callable(on_lost):
             raise TypeError(f"on_lost must be callable, not {type(on_lost).__name__}")
@@ -77,6 +82,7 @@ class LockBase(Stamped):
         self._wait_ms = wait_ms
         self._on_lost = on_lost
         self._reentrant = reentrant
+        self._lock_only = lock_only
         self._idle_event: LostEvent | None = None  # `lost` between grants
         self._bound: Grant | None = None  # every user of this object owns that grant
         self._blocks: Blocks[Grant] = Blocks()
@@ -92,13 +98,17 @@ class LockBase(Stamped):
     def _meter(self) -> Meter:
         return self._targets[0][0].resolve().meter()
 
+    def _follows_writes(self, index: int) -> bool:
+        """Return whether a transaction that writes under this target keeps it."""
+        return not self._lock_only
+
     # The with statement
 
     @guarded(undo_entry)
     def __enter__(self, journal: Journal) -> Self:
         caller = Caller().register()
         grant = self._acquire(caller, journal, self._wait_ms, pin=False)
-        _plain.watch(grant)
+        _plain.watch(grant, self._follows_writes)
         return self._bind(grant) if caller.pooled and caller.generator else self
 
     @guarded(_finish_exit)
@@ -106,7 +116,7 @@ class LockBase(Stamped):
         self._exit(self._close_block(self._blocks.take(sys._getframe(), journal), journal), error)
 
     async def __aenter__(self) -> Self:
-        _plain.watch(await self._acquire_async(Caller().register(), self._wait_ms, pin=False))
+        _plain.watch(await self._acquire_async(Caller().register(), self._wait_ms, pin=False), self._follows_writes)
         return self
 
     async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:

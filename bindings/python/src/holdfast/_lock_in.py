@@ -35,6 +35,7 @@ def lock_in(
     refresh: Iterable[object] = (),
     within: Seconds | None = None,
     connect: Callable[[], Any] | None = None,
+    lock_only: bool = False,
 ) -> AbstractContextManager[None]:
     """Lock these names in your database, until the open transaction ends.
 
@@ -68,6 +69,8 @@ def lock_in(
             Without it, Holdfast looks on the call's own connection: at once if the call has begun the transaction,
             and otherwise after the transaction, so that the next call passes. It cannot do the latter in a transaction
             that your code has begun on a bare driver.
+        lock_only: If true, the call treats your ORM as an advisory lock would: it reloads only the objects in
+            `refresh`, and checks no save, cache, replica or second database. The proof of the lock stays.
 
     Raises:
         Busy: A name was not free in time. The transaction can go on without the locked work.
@@ -80,7 +83,7 @@ def lock_in(
     """
     if is_async(db):
         raise TypeError(f"this {type(db).__name__} is async; write await holdfast.lock_in_async(...)")
-    block = _Block(_prepare(db, names, refresh, within, connect, awaited=False))
+    block = _Block(_prepare(db, names, refresh, within, connect, lock_only, awaited=False))
     try:
         block.lock(_goes_to_with(sys._getframe().f_back))
     except BaseException:
@@ -95,14 +98,16 @@ def lock_in_async(
     refresh: Iterable[object] = (),
     within: Seconds | None = None,
     connect: Callable[[], Any] | None = None,
+    lock_only: bool = False,
 ) -> _Pending:
-    """Like `lock_in()`, for asyncio, with the same `names`, `refresh` and `within`. Use await or async with.
+    """Like `lock_in()`, for asyncio, with the same `names`, `refresh`, `within` and `lock_only`.
 
+    Use it with await or async with. If you forget that, Holdfast logs an error and cancels the task, which has no lock.
     `db` is an AsyncSession or AsyncConnection of SQLAlchemy, or an async driver's connection. The result of `connect`
-    is awaited. If you forget to await this call, Holdfast logs an error and cancels the task, which has no lock.
+    is awaited.
     """
     _aio.require_loop()
-    return _Pending(_prepare(db, names, refresh, within, connect, awaited=True))
+    return _Pending(_prepare(db, names, refresh, within, connect, lock_only, awaited=True))
 
 
 def _prepare(
@@ -111,13 +116,14 @@ def _prepare(
     refresh: Iterable[object],
     within: Seconds | None,
     connect: Callable[[], Any] | None,
+    lock_only: bool,
     awaited: bool,
 ) -> Locking:
     if not names:
         raise InvalidArgument("lock_in() needs at least one name, after the connection")
     if connect is not None and not callable(connect):
         raise TypeError(f"connect= takes a function that opens a connection, not {type(connect).__name__}")
-    flow = Flow(Caller(), this_process().without_store, db, refresh, limit_of(None, within), awaited)
+    flow = Flow(Caller(), this_process().without_store, db, refresh, limit_of(None, within), awaited, lock_only)
     return Locking(flow, [_checked(name) for name in names], connect)
 
 

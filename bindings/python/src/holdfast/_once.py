@@ -70,6 +70,7 @@ class Once:
         timeout: Seconds | None = None,
         within: Seconds | None = None,
         retries: int | None = None,
+        lock_only: bool = False,
     ) -> Transaction[Job]:
         """Return a `Transaction` that commits the work together with its mark, and then marks the store too.
 
@@ -83,7 +84,7 @@ class Once:
         job, delete its row from the table holdfast_done, and run `holdfast forget NAME`.
 
         Args:
-            db, refresh, within, timeout, retries: These are the arguments of `Lock.transaction()`.
+            db, refresh, within, timeout, retries, lock_only: These are the arguments of `Lock.transaction()`.
             lock: A lock that is held and guarded too. Give one if jobs of other names change the same rows.
 
         Raises:
@@ -92,7 +93,8 @@ class Once:
         check_lock(lock)
         if self._force:
             raise Unsupported("force=True cannot undo the mark that a transaction has committed; use another name")
-        return Transaction(_Form(self, lock), db, refresh, limit_of(timeout, within), retries)
+        lock_only = lock_only or self._template._lock_only or bool(lock and lock._lock_only)
+        return Transaction(_Form(self, lock), db, refresh, limit_of(timeout, within), retries, lock_only)
 
     @guarded(_undo_entry)
     def __enter__(self, journal: list[Block[Job]]) -> Job:

@@ -155,6 +155,7 @@ class _Options(TypedDict, total=False):
     within: Seconds | None
     commit: Literal[True]
     retries: int | None
+    lock_only: bool
 
 
 @overload
@@ -186,6 +187,7 @@ def once_in(
     commit: Literal[True] | None = None,
     lock: Lock | Callable[..., Lock] | None = None,
     retries: int | None = None,
+    lock_only: bool = False,
 ) -> Transaction[DatabaseJob] | PerCall:
     """Return a `Transaction`: a context manager and decorator for work in a database that commits only once.
 
@@ -209,7 +211,7 @@ def once_in(
     whatever the block writes is rolled back. A decorated function is not called if the work is done; see `PerCall`.
 
     Args:
-        db, refresh, within, timeout: These are the arguments of `Lock.transaction()`.
+        db, refresh, within, timeout, lock_only: These are the arguments of `Lock.transaction()`.
         key: Text or bytes, at most 2,048, that identify the work. They must be the same for each try of the work.
         request, every, zone, offset, period: These are the arguments of `once()`.
         keep: How long the key stays done. The default is for ever, and with `every` one period and a day.
@@ -234,7 +236,8 @@ def once_in(
     alone = bool(commit) or lock is not None or retries is not None
 
     def make(db: Any, refresh: Refresh, lock: Any, key: Name, request: Request | None) -> Transaction[DatabaseJob]:
-        return Transaction(_Form(key, request, keep_ms, calendar, alone, lock), db, refresh, limit_ms, retries)
+        form = _Form(key, request, keep_ms, calendar, alone, lock)
+        return Transaction(form, db, refresh, limit_ms, retries, lock_only or bool(lock and lock._lock_only))
 
     if callable(key) or callable(request) or is_function(lock):
         return PerCall(make, deferred(db), deferred(refresh), deferred(lock), key, request)

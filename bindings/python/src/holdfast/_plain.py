@@ -95,8 +95,12 @@ def _refuse_old_snapshot(name: str) -> NoReturn:
 # The lock's side
 
 
-def watch(grant: Grant) -> None:
-    if grant.uses is None and (_watch_django() or "sqlalchemy" in sys.modules):
+def watch(grant: Grant, follows_writes: Callable[[int], bool]) -> None:
+    if (
+        grant.uses is None
+        and any(map(follows_writes, range(len(grant.targets))))
+        and (_watch_django() or "sqlalchemy" in sys.modules)
+    ):
         grant.uses, grant.owner.plain_grant = set(), grant
         _watched.add(grant)
 

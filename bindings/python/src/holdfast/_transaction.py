@@ -78,7 +78,7 @@ class Transaction[T]:
 
     - Each call gives the session's objects the values that a new query would give them. That reads all of their rows,
       with one query for each class and two for each loaded relationship. So let a large batch lock all of its names in
-      one call, or keep only the keys of its rows.
+      one call, or pass `lock_only=True` and name each object in `refresh`.
     - A member whose row is deleted leaves its collection, unless it has a version or an unsaved change, or `refresh`
       names it. Any later use of that member fails.
     - A read goes to the guarded database, even if `get_bind()` prefers a replica.
@@ -87,13 +87,16 @@ class Transaction[T]:
       more round trips.
     """
 
-    def __init__(self, form: Form[T], db: Any, refresh: Any, limit_ms: int, retries: int | None) -> None:
+    def __init__(
+        self, form: Form[T], db: Any, refresh: Any, limit_ms: int, retries: int | None, lock_only: bool
+    ) -> None:
         check_retries(retries)
         self._form = form
         self._db = db
         self._refresh = tuple(refresh) if hasattr(refresh, "__next__") else refresh  # each use needs the objects
         self._limit_ms = limit_ms
         self._retries = retries
+        self._lock_only = lock_only
         self._stores_result = form._stores_result
         self._blocks: Blocks[_Use] = Blocks()
 
@@ -152,14 +155,15 @@ class Transaction[T]:
         db, refresh = if_function(function, self._db), if_function(function, self._refresh)
 
         def of_call(arguments: Arguments) -> Transaction[T]:
-            return Transaction(self._form, db(arguments), refresh(arguments), self._limit_ms, self._retries)
+            options = self._limit_ms, self._retries, self._lock_only
+            return Transaction(self._form, db(arguments), refresh(arguments), *options)
 
         self._form._check(function)
         return decorate(function, of_call)
 
     def _flow(self, caller: Caller, awaited: bool, last_try: Flow | None = None) -> Flow:
         retrying, limit_ms = self._retries is not None, last_try.unused_ms() if last_try else self._limit_ms
-        flow = Flow(caller, self._form._meter(), self._db, self._refresh, limit_ms, awaited, retrying)
+        flow = Flow(caller, self._form._meter(), self._db, self._refresh, limit_ms, awaited, self._lock_only, retrying)
         flow.snapshot = last_try.snapshot if last_try else flow.database.take_snapshot(flow.objects)
         return flow
 

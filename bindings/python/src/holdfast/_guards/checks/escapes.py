@@ -44,7 +44,8 @@ def _refuse(guarded: str, other: str, argument: str) -> NoReturn:
     raise TransactionError(
         f"work that is guarded in {guarded} writes through {other}. That write would have no guard, could stay after a "
         "rollback, and be repeated by a retry. Give Holdfast the connection or session of the database that has the "
-        f"data. If the write is intended, as for a log, call holdfast.allow_second_database({argument})"
+        f"data. If the write is intended, as for a log, call holdfast.allow_second_database({argument}), "
+        "or pass lock_only=True"
     )
 
 

@@ -43,7 +43,8 @@ def _make_dirty(connection: Any) -> None:
 
     if not connection.in_atomic_block:
         raise TransactionError(
-            "outside atomic(), django-cacheops could answer a read under a lock; lock inside atomic()"
+            "outside atomic(), django-cacheops could answer a read under a lock; lock inside atomic(), or pass "
+            "lock_only=True"
         )
     cache_read.connect(_check_hit)
     with _unsent(connection):
@@ -61,7 +62,8 @@ def _check_hit(sender: Any, hit: bool, **_: object) -> None:
     if hit and sender and replica_reads.locked_alias_of(sender):
         raise TransactionError(
             f"django-cacheops has answered a read of {sender._meta.label} under a lock, and may lack what the last "
-            f"holder has committed; read through the alias {replica_reads.locked_aliases()[-1]!r}"
+            f"holder has committed; read through the alias {replica_reads.locked_aliases()[-1]!r}, or pass "
+            "lock_only=True"
         )
 
 
@@ -99,5 +101,5 @@ def _check_cachalot() -> None:
     if not is_wrapped and getattr(settings, "CACHALOT_ENABLED", True):
         raise TransactionError(
             "django-cachalot could answer a read under a lock with an old row; add 'holdfast.django' to "
-            "INSTALLED_APPS, which prevents that"
+            "INSTALLED_APPS, which prevents that, or pass lock_only=True"
         )

@@ -379,7 +379,8 @@ def _refuse_repeated_change(instance: Any, field: Any) -> None:
 def _refuse(change: str) -> NoReturn:
     raise OutdatedObject(
         f"{change} since the object was loaded, and this save would undo that; pass the object as refresh=[...], or "
-        "load it after the lock. If the cause is your own update(), call refresh_from_db() after it"
+        "load it after the lock. If the cause is your own update(), call refresh_from_db() after it. If the save "
+        "should overwrite the row, pass lock_only=True"
     )
 
 

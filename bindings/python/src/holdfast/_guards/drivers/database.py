@@ -76,6 +76,7 @@ class Database(ABC):
     placeholder: str | None = "%s"  # None keeps the numbers of PostgreSQL
     pool: object = None  # connections with the same pool lead to the same database
     is_async = False  # of a framework: whether its driver is
+    lock_only = False  # whether the call leaves a framework's objects, caches and other databases alone
     has_adopted = False  # whether transaction() goes on with one that has only read
     _block_driver: DriverState  # of a framework
 

@@ -144,8 +144,7 @@ class Django(Database):
                 if not driver.lacks_savepoint:
                     raise
             block.callback(self.watch_escapes())
-            block.callback(replica_reads.watch(self._connection))
-            query_caches.pass_by(self._connection)
+            block.callback(self._watch_reads())
             try:
                 with driver.watch(), self._connection.execute_wrapper(admit):
                     yield
@@ -191,9 +190,15 @@ class Django(Database):
                 check_origin(instance, self._connection)
             instance.refresh_from_db(using=self._connection.alias)  # a router might choose a replica
 
-    def _watch_objects(self, joins: Joins) -> None:
-        joins.at_end.append(replica_reads.watch(self._connection))
+    def _watch_reads(self) -> Callable[[], None]:
+        """Keep the reads from replicas and caches, until the returned function is called."""
+        if self.lock_only:
+            return lambda: None
         query_caches.pass_by(self._connection)
+        return replica_reads.watch(self._connection)
+
+    def _watch_objects(self, joins: Joins) -> None:
+        joins.at_end.append(self._watch_reads())
 
     def load_under_lock(self, objects: Sequence[object], digests: Sequence[str]) -> None:
         joins, permission = self.watch_end(awaited=False), self.open_permission(awaited=False)
@@ -212,10 +217,10 @@ class Django(Database):
                 self.refresh([instance])
 
     def watch_escapes(self) -> Callable[[], None]:
-        return escapes.watch_aliases(self._connection)
+        return super().watch_escapes() if self.lock_only else escapes.watch_aliases(self._connection)
 
     def check_saves(self) -> Callable[[], None]:
-        return saves.watch(self._connection)
+        return super().check_saves() if self.lock_only else saves.watch(self._connection)
 
     def begin_join(self) -> None:
         self._require_transaction("join()")

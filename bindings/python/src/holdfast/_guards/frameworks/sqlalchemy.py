@@ -434,7 +434,7 @@ class SQLAlchemyConnection(Database):
 
     def _renew(self, session: Any, objects: Sequence[object], **options: bool) -> None:
         with session_routing.reading_where_locked(session, self._connection().engine):
-            _objects().renewing.renew(session, objects, **options)
+            _objects().renewing.renew(session, objects, self.lock_only, **options)
 
     def cancel_lock(self) -> None:
         self._source.get_transaction().close()
@@ -522,7 +522,7 @@ class SQLAlchemySession(SQLAlchemyConnection):
         return skipping_session_hooks(self._source) if self._has_run_hooks else nullcontext()
 
     def watch_escapes(self) -> Callable[[], None]:
-        return escapes.watch_binds(self._source, self._connected.engine)
+        return super().watch_escapes() if self.lock_only else escapes.watch_binds(self._source, self._connected.engine)
 
     def commit_last(self, name: str) -> None:
         if (transaction := self._source.get_transaction()) and self._source.is_active:  # or the block's end raises

@@ -27,7 +27,8 @@ def refuse(state: Any, problem: str, name: str = "") -> NoReturn:
     subject = ".".join(filter(None, (state.class_.__name__, name)))
     raise Conflict(
         f"{subject} (key {', '.join(map(repr, state.identity))}) {problem}. Roll back, and repeat the work from its "
-        "first read. If the cause is your own SQL, call session.refresh() or session.expunge() after that SQL"
+        "first read. If the cause is your own SQL, call session.refresh() or session.expunge() after that SQL. If "
+        "the work does not depend on this object, pass lock_only=True"
     )
 
 

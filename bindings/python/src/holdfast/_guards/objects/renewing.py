@@ -25,11 +25,17 @@ _added: WeakKeyDictionary[Any, set[Any]] = WeakKeyDictionary()  # by transaction
 _written: WeakKeyDictionary[Any, set[Any]] = WeakKeyDictionary()  # by session: those that its running flush has sent
 
 
-def renew(session: Any, objects: Sequence[object], may_flush: bool = False, is_replay: bool = False) -> None:
+def renew(
+    session: Any, objects: Sequence[object], only_named: bool, may_flush: bool = False, is_replay: bool = False
+) -> None:
     """`objects` may have new versions. The replay of a job writes nothing, so nothing conflicts with it."""
     named = {_attach(session, each) for each in objects}
-    _added[session.get_transaction()], written = set(), _written.get(session, ())
-    states = [each for each in session.identity_map.all_states() if each in named or each.modified or not each.expired]
+    written, may_flush = _written.get(session, ()), may_flush and (bool(named) or not only_named)
+    if only_named:
+        states = [each for each in named if each.persistent]
+    else:
+        _added[session.get_transaction()], known = set(), session.identity_map.all_states()
+        states = [each for each in known if each in named or each.modified or not each.expired]
     alive = {state: each for state in states if (each := state.object) is not None and state not in written}
     if not alive and not may_flush:
         return

@@ -104,12 +104,14 @@ class Flow:
         refresh: Iterable[object],
         limit_ms: int,
         awaited: bool,
+        lock_only: bool,
         retrying: bool = False,
     ) -> None:
         if type(refresh) is not tuple and not isinstance(refresh, Iterable):
             raise TypeError(f"refresh= takes a list of objects, not {type(refresh).__name__}")
         self.caller, self.meter, self.awaited = caller, meter, awaited
         self.database, self.call = database_of(db, awaited)
+        self.database.lock_only = lock_only
         self.objects = tuple(refresh)
         self.grants: list[Grant] = []  # of the call's locks
         self.holder: tuple[Any, Grant] | None = None  # the block's lock, and its grant
