@@ -9,6 +9,7 @@ import os
 import random
 import uuid
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 
 from progress import WAIT
 from transaction_lock import CROWD, lock, lock_in_sql
@@ -16,6 +17,10 @@ from trial import Wrong
 
 CONCERTS, ROUNDS = 3, 3
 SEED = int(os.environ.get("HF_SEED", "1"))
+# The workers that know the word earlier=, by language and library.
+WITH_EARLIER_OBJECTS = {
+    ("python", "sqlalchemy"),
+}
 PAUSE = "DO SLEEP(0.003)"
 TABLES = (
     "CREATE TABLE concert (id INT PRIMARY KEY, visits INT)",
@@ -54,7 +59,7 @@ def program(chance):
     return statements, len(concerts)
 
 
-def locks_of(trial, chance):
+def locks_of(trial, chance, _pair):
     """Returns the command and its first words for each kind of lock. A name may be new, free or busy."""
     def names(kind, count):
         return [f"{trial.name}:{kind}:{each}" for each in chance.sample(["a", "b", "c", uuid.uuid4().hex], count)]
@@ -72,24 +77,37 @@ def locks_of(trial, chance):
     return kinds
 
 
-def sell(trial, number):
+def locks_after_a_load(trial, _chance, pair):
+    """The same, after the ORM has loaded an object. Only the two callers of a pair share a name, each for one call."""
+    def names(kind, count):
+        return [f"{trial.name}:{pair}:{kind}:{count}:{each}" for each in range(count)]
+
+    kinds = [("unguarded", [lock(*names("row", count))]) for count in (1, 2)]
+    for form in "transact", "joined":
+        stores = [[f"name={name}" for name in names(form, count)] for count in (1, 2)]
+        kinds += [(form, words) for words in (*stores, [f"key={uuid.uuid4().hex}"])]
+    return [(command, [f"earlier={trial.accounts[0]}", *words]) for command, words in kinds]
+
+
+def sell(trial, number, locks):
     """Returns how many tickets this worker has sold."""
     chance, worker, sold = random.Random(f"{SEED}:{number}"), trial.bench.worker(number), 0
-    for _ in range(ROUNDS):
-        for command, words in locks_of(trial, chance):
+    for turn in range(ROUNDS):
+        pair = f"{turn}:{number // 2 if turn else number}"  # in the first round, each caller is alone
+        for command, words in locks(trial, chance, pair):
             statements, tickets = program(chance)
             worker(WAIT, *words, *(f"sql={each}" for each in statements), command=command).require_ok()
             sold += tickets
     return sold
 
 
-def stay_right(trial):
+def stay_right(trial, locks=locks_of):
     database = trial.database
-    database(*TABLES)
+    database("DROP TABLE IF EXISTS concert, ticket, sale, payout", *TABLES)
     for number in range(CROWD):
         trial.bench.worker(number).await_ready()
     with ThreadPoolExecutor(CROWD) as pool:
-        sold = sum(pool.map(lambda number: sell(trial, number), range(CROWD)))
+        sold = sum(pool.map(lambda number: sell(trial, number, locks), range(CROWD)))
     [(tickets, numbers)] = database("SELECT COUNT(*), COUNT(DISTINCT concert, number) FROM ticket")
     [(marked, paid)] = database("SELECT COUNT(*), (SELECT COALESCE(SUM(sales), 0) FROM payout) FROM sale WHERE is_paid")
     if (tickets, numbers, marked) != (sold, sold, paid):
@@ -101,3 +119,5 @@ def cells_of(bench):
     """Django chooses READ COMMITTED, at which the programs are wrong, and Druid's filter refuses their pause."""
     if bench.database.dialect == "mysql" and bench.library not in ("django", "druid"):
         yield "correct-programs", "unguarded", stay_right
+        if (bench.language, bench.library) in WITH_EARLIER_OBJECTS:
+            yield "correct-programs-with-objects", "unguarded", partial(stay_right, locks=locks_after_a_load)

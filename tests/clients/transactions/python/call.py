@@ -24,6 +24,9 @@ class Call:
         self._steps = [(name, value) for name, value in pairs if name in STEPS]
         self._options = dict(pairs)
         self._accounts: dict[str, Any] = {}
+        if "earlier" in self._options:
+            with library.transaction():
+                self._earlier = library.read(self._options["earlier"])
 
     def transact(self) -> object:
         """Holdfast takes the lock, and then runs the library's transaction."""
