@@ -387,6 +387,11 @@ def _refuse(change: str) -> NoReturn:
 # Refreshes
 
 
+def note_current(instance: Any) -> None:
+    """The object was loaded ahead of the lock, which has had no holder since."""
+    _note(instance, None)
+
+
 @contextmanager
 def refreshing(instance: Any, locked_at: int) -> Iterator[None]:
     """Surround a refresh. The changes may be wanted, or be left from a failed attempt, so the program must choose."""

@@ -197,11 +197,19 @@ class Database(ABC):
         """Return the way by which that permission reaches the connection."""
         raise NotImplementedError
 
-    def load_under_lock(self, objects: Sequence[object], digests: Sequence[str]) -> None:
+    def can_load_ahead(self, objects: Sequence[object]) -> bool:
+        """Return whether there are objects whose reload would open a snapshot, and no table has been used yet."""
+        return False
+
+    def load_ahead(self, objects: Sequence[object]) -> bool:
+        """Like refresh(), before the lock. Return False after a conflict, which a reload under the lock must judge."""
+        return False
+
+    def load_under_lock(self, objects: Sequence[object], digests: Sequence[str], has_loaded: bool) -> None:
         """Like refresh(), after a transaction lock. Changes that were made under the same lock must not vanish."""
         self.refresh(objects)
 
-    def load_under_join(self, objects: Sequence[object], stamps: Sequence[str]) -> None:
+    def load_under_join(self, objects: Sequence[object], stamps: Sequence[str], has_loaded: bool) -> None:
         """Like load_under_lock(), after a join."""
         self.refresh(objects)
 

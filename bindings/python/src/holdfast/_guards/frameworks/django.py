@@ -200,21 +200,43 @@ class Django(Database):
     def _watch_objects(self, joins: Joins) -> None:
         joins.at_end.append(self._watch_reads())
 
-    def load_under_lock(self, objects: Sequence[object], digests: Sequence[str]) -> None:
+    def can_load_ahead(self, objects: Sequence[object]) -> bool:
+        return bool(objects) and self.repeats_reads() and self.driver().is_idle(may_ask=True)
+
+    def repeats_reads(self) -> bool:
+        """Django chooses READ COMMITTED, unless its settings name another level, or on MySQL none."""
+        level = self._connection.settings_dict["OPTIONS"].get("isolation_level", "read committed")
+        return "repeatable" in str(getattr(level, "name", level)).lower() or (level is None and self.dialect == "mysql")
+
+    def load_ahead(self, objects: Sequence[object]) -> bool:
+        from django.core.exceptions import ObjectDoesNotExist
+
+        stop = self._watch_reads()
+        try:
+            self.refresh(objects)
+        except ObjectDoesNotExist:
+            return False
+        finally:
+            stop()
+        return True
+
+    def load_under_lock(self, objects: Sequence[object], digests: Sequence[str], has_loaded: bool) -> None:
         joins, permission = self.watch_end(awaited=False), self.open_permission(awaited=False)
         self._watch_objects(joins)
-        locked_at = min(permission.locked_at[digest] for digest in digests)
-        for instance in objects:
-            with saves.refreshing(instance, locked_at):
-                self.refresh([instance])
+        self._load(objects, min(permission.locked_at[digest] for digest in digests), has_loaded)
 
-    def load_under_join(self, objects: Sequence[object], stamps: Sequence[str]) -> None:
+    def load_under_join(self, objects: Sequence[object], stamps: Sequence[str], has_loaded: bool) -> None:
         joins = self.watch_end(awaited=False)
         self._watch_objects(joins)
-        joined_at = min(joins.joined_at.setdefault(stamp, steady_ns()) for stamp in stamps)
+        self._load(objects, min(joins.joined_at.setdefault(stamp, steady_ns()) for stamp in stamps), has_loaded)
+
+    def _load(self, objects: Sequence[object], locked_at: int, has_loaded: bool) -> None:
         for instance in objects:
-            with saves.refreshing(instance, joined_at):
-                self.refresh([instance])
+            if has_loaded:
+                saves.note_current(instance)
+            else:
+                with saves.refreshing(instance, locked_at):
+                    self.refresh([instance])
 
     def watch_escapes(self) -> Callable[[], None]:
         return super().watch_escapes() if self.lock_only else escapes.watch_aliases(self._connection)

@@ -8,7 +8,7 @@ from functools import cached_property, partial
 from itertools import chain
 from typing import Any
 
-from ..._errors import TransactionError
+from ..._errors import OutdatedObject, TransactionError
 from ..._guarded import guarded
 from ..checks import escapes, session_routing
 from ..checks.unflushed import covering_sessions, sessions_of, sessions_with_objects
@@ -432,6 +432,29 @@ class SQLAlchemyConnection(Database):
             with nullcontext() if session.in_transaction() else closing(session.begin()):
                 self._renew(session, (), is_replay=is_replay)
 
+    def _sessions_with_objects(self) -> list[Any]:
+        return sessions_with_objects(self._source)
+
+    def can_load_ahead(self, objects: Sequence[object]) -> bool:
+        sessions = [] if self.lock_only else self._sessions_with_objects()
+        if not (objects or any(_objects().renewing.earlier_objects(session) for session in sessions)):
+            return False
+        return history.repeats_reads(self._connection()) and bool(_wait_for(self.driver().is_idle(may_ask=True)))
+
+    def load_ahead(self, objects: Sequence[object]) -> bool:
+        try:
+            self.refresh(objects)
+        except OutdatedObject:
+            return False
+        return True
+
+    def load_under_lock(self, objects: Sequence[object], digests: Sequence[str], has_loaded: bool) -> None:
+        if not has_loaded:
+            self.refresh(objects)
+
+    def load_under_join(self, objects: Sequence[object], stamps: Sequence[str], has_loaded: bool) -> None:
+        self.load_under_lock(objects, stamps, has_loaded)
+
     def _renew(self, session: Any, objects: Sequence[object], **options: bool) -> None:
         with session_routing.reading_where_locked(session, self._connection().engine):
             _objects().renewing.renew(session, objects, self.lock_only, **options)
@@ -565,11 +588,14 @@ class SQLAlchemySession(SQLAlchemyConnection):
     def savepoint_without_flush(self) -> AbstractContextManager[None]:
         return SQLAlchemyConnection(self._connection()).savepoint()
 
-    def load_under_lock(self, objects: Sequence[object], digests: Sequence[str]) -> None:
-        self._renew(self._source, objects, may_flush=True)
+    def _sessions_with_objects(self) -> list[Any]:
+        return [self._source]
 
-    def load_under_join(self, objects: Sequence[object], stamps: Sequence[str]) -> None:
-        self.load_under_lock(objects, stamps)
+    def load_under_lock(self, objects: Sequence[object], digests: Sequence[str], has_loaded: bool) -> None:
+        if has_loaded:
+            _objects().renewing.flush_if_due(self._source, objects, self.lock_only)
+        else:
+            self._renew(self._source, objects, may_flush=True)
 
     def has_changes(self) -> bool:
         return not self._source._is_clean()

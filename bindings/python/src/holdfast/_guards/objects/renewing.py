@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 """Gives a session's objects the values of their rows, in place. Each query covers all objects of a class."""
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import nullcontext, suppress
 from typing import Any
 from weakref import WeakKeyDictionary, WeakSet
@@ -23,20 +23,29 @@ _UNREPEATABLE = (
 
 _added: WeakKeyDictionary[Any, set[Any]] = WeakKeyDictionary()  # by transaction: the states that came after its lock
 _written: WeakKeyDictionary[Any, set[Any]] = WeakKeyDictionary()  # by session: those that its running flush has sent
+_unsettled: WeakKeyDictionary[Any, set[Any]] = WeakKeyDictionary()  # by transaction: those that a failed reload changed
+
+
+def earlier_objects(session: Any, named: Collection[Any] = ()) -> dict[Any, object]:
+    """Return the objects that a lock must compare, by their states."""
+    states = [each for each in session.identity_map.all_states() if each in named or each.modified or not each.expired]
+    return _alive(session, states)
+
+
+def _alive(session: Any, states: Iterable[Any]) -> dict[Any, object]:
+    written = _written.get(session, ())
+    return {state: each for state in states if (each := state.object) is not None and state not in written}
 
 
 def renew(
     session: Any, objects: Sequence[object], only_named: bool, may_flush: bool = False, is_replay: bool = False
 ) -> None:
     """`objects` may have new versions. The replay of a job writes nothing, so nothing conflicts with it."""
-    named = {_attach(session, each) for each in objects}
-    written, may_flush = _written.get(session, ()), may_flush and (bool(named) or not only_named)
+    named, transaction = {_attach(session, each) for each in objects}, session.get_transaction()
     if only_named:
-        states = [each for each in named if each.persistent]
+        alive = _alive(session, [state for state in named if state.persistent])
     else:
-        _added[session.get_transaction()], known = set(), session.identity_map.all_states()
-        states = [each for each in known if each in named or each.modified or not each.expired]
-    alive = {state: each for state in states if (each := state.object) is not None and state not in written}
+        _added[transaction], alive = set(), earlier_objects(session, named)
     if not alive and not may_flush:
         return
     with session.no_autoflush:
@@ -44,12 +53,14 @@ def renew(
         if not is_replay:
             _refuse_conflicts(session, alive, found, named)
         _load_columns(session, found, named.intersection(alive))
-    if may_flush and (session.autoflush or (objects and any(map(session.is_modified, session.dirty)))):
-        _flush(session)  # as a query would
+    if may_flush:
+        flush_if_due(session, objects, only_named)
     gone = {state for state, new in found.items() if new is None}
-    if not written:  # a query would find rows whose objects the flush has yet to register
+    (changed := _unsettled.setdefault(transaction, set())).update(found)
+    if not _written.get(session):  # a query would find rows whose objects the flush has yet to register
         with session.no_autoflush, suppress(conflicts.Conflict) if is_replay else nullcontext():
-            _load_related(session, [state for state in alive if state.persistent and state not in gone], found)
+            _load_related(session, [state for state in alive if state.persistent and state not in gone], changed)
+    changed.clear()
     for state in () if is_replay else gone:
         session.expire(alive[state])  # its next use fails, and get() returns None
 
@@ -63,8 +74,11 @@ def _attach(session: Any, instance: object) -> Any:
     return state
 
 
-def _flush(session: Any) -> None:
-    """No second flush works inside a hook of the first. Only the message tells that."""
+def flush_if_due(session: Any, named: Sequence[object], only_named: bool) -> None:
+    """Flush as a query would. No second flush works inside a hook of the first, and only the message tells that."""
+    is_due = session.autoflush or (named and any(map(session.is_modified, session.dirty)))
+    if not is_due or (only_named and not named):
+        return
     try:
         session.flush()
     except InvalidRequestError as error:
@@ -113,7 +127,7 @@ def _load_columns(session: Any, found: Differences, named: Collection[Any]) -> N
                 session.refresh(state.object, missing)
 
 
-def _load_related(session: Any, states: list[Any], found: Differences) -> None:
+def _load_related(session: Any, states: list[Any], changed: Collection[Any]) -> None:
     due = []
     for state in states:
         expressions = [each for name in filters.noted(state) if (each := state.mapper.column_attrs.get(name))]
@@ -122,7 +136,7 @@ def _load_related(session: Any, states: list[Any], found: Differences) -> None:
             if how is not filters.NEVER_LOADED and not _has_same_parent(state, attribute):
                 due.append(((attribute, how is filters.UNKNOWN, how.key or id(how.statement)), state))
     for (attribute, *_), group in batches(due):
-        _load_attribute(session, group, attribute, found)
+        _load_attribute(session, group, attribute, changed)
 
 
 def _has_same_parent(state: Any, attribute: Any) -> bool:
@@ -140,7 +154,7 @@ def _has_same_parent(state: Any, attribute: Any) -> bool:
     )
 
 
-def _load_attribute(session: Any, states: list[Any], attribute: Any, found: Differences) -> None:
+def _load_attribute(session: Any, states: list[Any], attribute: Any, changed: Collection[Any]) -> None:
     name, how = attribute.key, filters.filter_of(states[0], attribute)
     query = filters.prepare_query(session, states, attribute, how)
     is_known = query is not None and how is not filters.UNKNOWN
@@ -149,7 +163,7 @@ def _load_attribute(session: Any, states: list[Any], attribute: Any, found: Diff
         results = {state: state.dict[name] for state in states if name in state.dict}
     for state in states:
         if state not in results:  # its query no longer finds it, which may be a rival's doing
-            if state in found or any(inspect(each, raiseerr=False) in found for each in _loaded(state, attribute)):
+            if state in changed or any(inspect(each, raiseerr=False) in changed for each in _loaded(state, attribute)):
                 refuse(state, _UNREPEATABLE, name)
         elif filters.is_expression(attribute):
             set_committed_value(state.object, name, results[state])

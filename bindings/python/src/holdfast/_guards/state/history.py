@@ -58,8 +58,12 @@ def note_statement(connection: Any, sql: str) -> None:
 
 def has_old_snapshot(connection: Any) -> bool:
     """Return whether a read would miss what was committed since an earlier one. SERIALIZABLE notices that by itself."""
+    return of(connection).has_snapshot and repeats_reads(connection)
+
+
+def repeats_reads(connection: Any) -> bool:
     level = connection.get_execution_options().get("isolation_level") or connection.default_isolation_level
-    return of(connection).has_snapshot and str(level).replace("_", " ").upper() == "REPEATABLE READ"
+    return str(level).replace("_", " ").upper() == "REPEATABLE READ"
 
 
 def renew_snapshot(connection: Any) -> None:

@@ -3,6 +3,7 @@
 
 from collections.abc import Callable, Sequence
 from contextlib import suppress
+from functools import partial
 from typing import Any, NoReturn
 lazy from hashlib import sha256
 
@@ -34,6 +35,7 @@ from ..sql.mysql_tags import AFTER_WORK, BEFORE_COMMIT, NO_PROOF, begin_work, ne
 from ..sql.statements import statement
 from ..state import bypass
 from ..state.permission import Entry, Line, Permission
+from . import ahead
 from .outcomes import count_refusal
 from .steps import LOOKS_LATER, Flow, digest_in
 
@@ -74,7 +76,7 @@ class Locking:
         needs_proof = for_block and self._is_bare and not await flow.call(self._outermost_block)
         self._tag = new_tag() if needs_proof else None
         await self._lock(for_block)
-        await flow.call(database.load_under_lock, flow.objects, self._digests)
+        await flow.call(database.load_under_lock, flow.objects, self._digests, flow.has_loaded)
         if for_block and self._watch:
             self._watch.open_block(self)
         elif needs_proof:
@@ -172,8 +174,9 @@ class Locking:
         if is_new and not self._is_counted:
             self._is_counted = True
             flow.meter.begin_wait(self, self._names)
+        send = partial(self._send, permission, stamps, for_block)
         try:
-            await self._send(permission, stamps, for_block)
+            await ahead.load_and_lock(flow, self._digests, send, self.leave)
         except Exception as error:
             if await self._may_start_over(error):
                 return False

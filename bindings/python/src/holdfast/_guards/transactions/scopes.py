@@ -16,10 +16,10 @@ from ..drivers.driver_state import DriverState
 from ..sql.mark import Mark
 from ..sql.statements import to_bytes
 from ..support.blocking import complete
-from . import loss_rule, sweep
+from . import ahead, loss_rule, sweep
 from .cron_edits import Labels, covering_mark
 from .open_close import Bracket, lock_row, open_bracket, undo_all
-from .steps import Discard, Flow
+from .steps import Discard, Flow, digest_in
 
 COMMIT_ADVICE = "With commit=True, lock= or retries=, once_in() needs a transaction of its own"
 _IMPLICIT = (
@@ -72,9 +72,15 @@ class _Scope[T]:
         return not self._flow.is_nested or self._flow.is_enclosed  # a test's transaction does not exist in production
 
     async def _open_bracket(self, stamps: Sequence[str], mark: Mark | None = None) -> None:
-        with self._flow.database.block_driver.hearing(self._flow.report_take_over):
-            self._bracket = await open_bracket(self._flow, stamps, mark, self._is_own)
-        self._flow.stamps = stamps
+        async def send() -> None:
+            with flow.database.block_driver.hearing(flow.report_take_over):
+                self._bracket = await open_bracket(flow, stamps, mark, self._is_own)
+
+        flow = self._flow
+        if not flow.is_nested:
+            flow.restore_snapshot(for_work=True)
+        await ahead.load_and_lock(flow, list(map(digest_in, stamps)), send)
+        flow.stamps = stamps
 
     async def _close_bracket(self, stored: bytes = b"") -> None:
         await self._flow.call(self._flow.database.prepare_close)

@@ -40,7 +40,7 @@ from ..sql.statements import parameters_of, statement
 from ..state.joins import Held, Joins
 from ..state.permission import Entry, Line
 from ..support.blocking import awaiting, complete
-from . import sweep
+from . import ahead, sweep
 from .waits import DEFAULT_WAIT_MS
 
 _TRIES = 10
@@ -91,6 +91,7 @@ class Flow:
     _looks_later = False  # whether a join on MySQL has asked for take-over
     snapshot: Any = None  # the values that the objects had before the call
     stamps: Sequence[str] = ()  # those that the block has guarded
+    has_loaded = False  # whether the objects were reloaded ahead of the lock, and are still current
     has_begun_block = False
     is_nested = False  # whether the block is a savepoint in a transaction that was already open
     has_lost_lock = False  # at its rollback
@@ -220,10 +221,10 @@ class Flow:
         self.start(lock)
         stamps = [*stamps, *new.stamps.values()] if new else stamps
         await self.call(database.renew_snapshot)
-        await self._guard_inside(stamps)
+        await ahead.load_and_lock(self, list(map(digest_in, stamps)), partial(self._guard_inside, stamps))
         if database.dialect == "mysql":
             await self._permit(sorted(stamps))
-        await self.call(database.load_under_join, self.objects, stamps)
+        await self.call(database.load_under_join, self.objects, stamps, self.has_loaded)
         await self.sweep_later(len(stamps))
         joins = database.watch_end(self.awaited)
         if new:
@@ -445,6 +446,8 @@ class Flow:
 
     async def load(self, is_replay: bool = False) -> None:
         """An object that was loaded before the guard has old values."""
+        if self.has_loaded and not is_replay:
+            return
         if not self.is_nested:
             self.restore_snapshot(for_work=True)
         await self.call(self.database.refresh, self.objects, is_replay)

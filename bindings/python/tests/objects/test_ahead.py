@@ -1,0 +1,173 @@
+# SPDX-License-Identifier: MIT
+"""At MySQL's default level, the reload of earlier objects leaves no snapshot."""
+
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, contextmanager
+
+import pytest
+from django.db import models
+from django.db.transaction import atomic
+from shop_models import Line, Wallet, address, shop_in
+from sqlalchemy import create_engine, event, text
+from sqlalchemy.orm import Session
+
+import holdfast
+from async_databases import opened, through
+from databases import Bank, only, protect, scratch, waiters
+from support import PATIENCE, in_loop, until
+
+pytestmark = pytest.mark.usefixtures("holdfast_store")
+DEPOSIT = "UPDATE account SET balance = balance + 1"
+BALANCE = "SELECT balance FROM account"
+DEBIT = "UPDATE shop_wallet SET balance = balance - 30 WHERE id = 1"
+
+
+def inside(call):
+    @contextmanager
+    def block(db, name, **options):
+        with db.begin() if isinstance(db, Session) else atomic(db.alias):
+            call(db, name, **options)
+            yield
+
+    return block
+
+
+BLOCKS = {
+    "lock_in": inside(holdfast.lock_in),
+    "lock_in of two": inside(lambda db, name, **options: holdfast.lock_in(db, name, name + "+", **options)),
+    "join": inside(lambda db, name, **options: holdfast.lock(name).join(db, **options)),
+    "join of two": inside(lambda db, name, **options: holdfast.all(name, name + "+").join(db, **options)),
+    "transaction": lambda db, name, **options: holdfast.lock(name).transaction(db, **options),
+    "once_in": lambda db, name, **options: holdfast.once_in(db, name, lock=holdfast.lock(name), **options),
+}
+each_block = pytest.mark.parametrize("block", BLOCKS)
+
+
+@pytest.fixture
+def db(bank):
+    with shop_in(bank):
+        engine = create_engine(address(bank, "pymysql"), connect_args={"ssl_disabled": True})
+        with Session(engine, expire_on_commit=False) as session:
+            yield session
+        engine.dispose()
+
+
+def hold(bank, name, sql=DEBIT):
+    with bank.rival() as rival, rival.begun(), holdfast.lock_in(rival.db, name):
+        rival.run(sql)
+
+
+def before_each_lock(db, steps):
+    """Take one of the steps between a reload and its lock."""
+
+    @event.listens_for(db.bind, "before_cursor_execute")
+    def note(_connection, _cursor, sql, *_):
+        if sql.startswith("ROLLBACK TO SAVEPOINT holdfast_ahead") and "shop_wallet" in last[0] and steps:
+            steps.pop()()
+        last[0] = sql
+
+    last = [""]
+
+
+@only("pymysql-plain")
+@each_block
+@pytest.mark.parametrize("rivals", [0, 1, 2])
+def test_the_objects_are_current_and_only_a_second_rival_leaves_a_snapshot(bank, db, name, block, rivals):
+    wallet = db.get(Wallet, 1)
+    db.commit()
+    hold(bank, name)
+    before_each_lock(db, [lambda: hold(bank, name)] * rivals)
+    with BLOCKS[block](db, name):
+        assert wallet.balance == 70 - 30 * rivals
+        bank.outside(DEPOSIT)
+        assert db.scalar(text(BALANCE)) == (rivals < 2)
+        wallet.balance -= 5
+    assert bank.outside("SELECT balance FROM shop_wallet WHERE id = 1") == 65 - 30 * rivals
+    assert db.scalar(text("SELECT @holdfast_passed")) is None
+
+
+@only("pymysql-plain")
+def test_a_waiter_gets_the_holders_values_and_no_snapshot(bank, db, name):
+    wallet = db.get(Wallet, 1)
+    with ThreadPoolExecutor() as pool, bank.rival() as rival:
+        with rival.begun(), holdfast.lock_in(rival.db, name):
+            rival.run(DEBIT)
+            waiter = pool.submit(holdfast.lock_in, db, name, within=PATIENCE)
+            until(lambda: waiters(bank))
+        waiter.result()
+    bank.outside(DEPOSIT)
+    assert (wallet.balance, db.scalar(text(BALANCE))) == (70, 1)
+
+
+@only("pymysql-plain")
+def test_unsaved_changes_are_flushed_under_the_lock_and_earlier_writes_stay(bank, db, name):
+    wallet = db.get(Wallet, 1)
+    wallet.lines.append(Line(id=1, cents=5, paid=False))
+    hold(bank, name, "INSERT INTO shop_line VALUES(2, 1, 7, false)")
+    holdfast.lock_in(db, name)
+    holdfast.lock_in(db, name + "+")
+    db.commit()
+    assert [line.id for line in wallet.lines] == [1, 2, 10, 11]
+    assert bank.outside("SELECT count(*) FROM shop_line WHERE wallet_id = 1") == 4
+
+
+@only("pymysql-plain")
+def test_an_account_needs_only_the_rights_of_the_guide(bank, name):
+    with scratch(bank) as own, shop_in(own):
+        protect(own)
+        database = own.url.rpartition("/")[2]
+        user = database[:30]
+        rights = {"*": "EXECUTE", "holdfast_guards": "SELECT", "shop_wallet": "SELECT", "account": "SELECT, UPDATE"}
+        own.outside(
+            f"CREATE USER {user}", *(f"GRANT {what} ON {database}.{on} TO {user}" for on, what in rights.items())
+        )
+        with closing(Bank("pymysql-session", f"mysql://{user}@{own.url.partition('@')[2]}")) as app:
+            wallet = app.db.get(Wallet, 1)
+            before_each_lock(app.db, [lambda: hold(own, "account:1")])
+            holdfast.lock_in(app.db, "account:1")
+            app.deposit()
+            app.db.commit()
+        assert (wallet.balance, own.balance) == (70, 1)
+
+
+@through("aiomysql-session", "asyncmy-session")
+@pytest.mark.parametrize("call", ["lock_in", "join", "transaction"])
+@in_loop
+async def test_an_async_session_gets_no_snapshot(bank, way, name, call):
+    with shop_in(bank):
+        async with opened(bank, way) as db:
+            wallet = await db.get(Wallet, 1)
+            before_each_lock(
+                db.sync_session, [lambda: bank.outside(DEBIT, "BEGIN", f"CALL holdfast_lock('{name}', 0)", "COMMIT")]
+            )
+            await db.commit()
+            async with holdfast.lock(name).transaction(db) if call == "transaction" else db.begin():
+                if call != "transaction":
+                    await (holdfast.lock(name).join_async(db) if call == "join" else holdfast.lock_in_async(db, name))
+                bank.outside(DEPOSIT)
+                assert (wallet.balance, await db.scalar(text(BALANCE))) == (70, 1)
+
+
+@only("mysqldb-django")
+@each_block
+@pytest.mark.parametrize("rivals", [0, 1])
+def test_a_refresh_of_django_leaves_no_snapshot(bank, name, block, rivals):
+    class Account(models.Model):
+        balance = models.IntegerField()
+
+        class Meta:
+            app_label, db_table = name.partition(":")[2], "account"
+
+    def after_reload(execute, sql, *arguments):
+        result = execute(sql, *arguments)
+        if "`account`" in sql and steps:
+            steps.pop()()
+        return result
+
+    bank.db.close()
+    bank.db.settings_dict["OPTIONS"] = {"isolation_level": "repeatable read"}
+    account, steps = Account.objects.using(bank.db.alias).get(), [lambda: hold(bank, name, DEPOSIT)] * rivals
+    hold(bank, name, DEPOSIT)
+    with bank.db.execute_wrapper(after_reload), BLOCKS[block](bank.db, name, refresh=[account]):
+        bank.outside(DEPOSIT)
+        assert (account.balance, bank.value(BALANCE)) == (1 + rivals, 2 + rivals)
