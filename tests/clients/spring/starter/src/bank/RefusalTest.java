@@ -237,14 +237,14 @@ class RefusalTest {
 
     @Refused("read-only")
     static class ReadOnly {
-        @Locked(key = "'name'")
+        @Once(key = "'name'")
         @Transactional(readOnly = true)
         void work() {}
     }
 
     @Refused("propagation")
     static class Nested {
-        @Locked(key = "'name'")
+        @Once(key = "'name'")
         @Transactional(propagation = Propagation.NESTED)
         void work() {}
     }

@@ -72,7 +72,7 @@ public final class Jdbc {
      *
      * @param connection to a database with Holdfast's schema, in an open transaction
      * @param names at least one name, each of 1 to 1,024 bytes in UTF-8. Their order does not matter
-     * @param options {@link Option#waitAtMost}, by default 10 s, {@link Option#refresh} and
+     * @param options {@link Option#waitAtMost}, by default 10 s, {@link Option#refresh}, {@link Option#lockOnly} and
      *     {@link Option#takeOverThrough}
      * @throws HoldfastException.Busy if the wait ends first. The transaction can go on
      * @throws HoldfastException.Retry after a deadlock, or if the transaction's snapshot hides an earlier holder's
@@ -97,7 +97,7 @@ public final class Jdbc {
      * @param connection to a database with Holdfast's schema, in an open transaction
      * @param names the names of the locks
      * @param work what to do under the locks
-     * @param options {@link Option#waitAtMost}, by default 10 s, {@link Option#refresh} and
+     * @param options {@link Option#waitAtMost}, by default 10 s, {@link Option#refresh}, {@link Option#lockOnly} and
      *     {@link Option#takeOverThrough}
      * @return the result of the work
      * @throws E if the work throws it. The call rolls nothing back

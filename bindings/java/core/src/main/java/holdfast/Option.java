@@ -142,7 +142,28 @@ public final class Option {
      * @return an option for an exclusive lock, for {@link Transactions} and for {@link Jdbc#lockIn}
      */
     public static Option refresh(Class<?>... classes) {
-        return new Option(Options.REFRESH, new Refresh(Set.copyOf(Arrays.asList(classes))));
+        return new Option(Options.REFRESH, new Refresh(Set.copyOf(Arrays.asList(classes)), false));
+    }
+
+    /**
+     * Makes a lock only a lock, as in Redisson. Give it to a lock that protects no rows, such as that of a cache or of
+     * an access token. <b>If a transaction does write under such a lock, and unlocks before its commit, updates can be
+     * lost.</b>
+     *
+     * <ul>
+     *   <li>The lock ends at its unlock, even inside a transaction that has written under it.
+     *   <li>No transaction gets a guard for it, and none is refused because of it.
+     *   <li>It reloads only the entities that {@link #refresh} names, and without that option clears no cache.
+     *   <li>A wait without {@link #waitAtMost} has no limit, even inside a transaction.
+     * </ul>
+     *
+     * <p>On a call that exists to protect its transaction, the option only limits what is reloaded. So a transaction
+     * lock keeps its proof and its default wait, and {@link Transactions} and {@link SpringGuards#join} keep the guard.
+     *
+     * @return an option for a lock, for {@link Transactions} and for {@link Jdbc#lockIn}
+     */
+    public static Option lockOnly() {
+        return new Option(Options.LOCK_ONLY, true);
     }
 
     /**

@@ -76,7 +76,7 @@ public final class SpringGuards {
      * {@link #onceIn} and of Spring.
      *
      * @param names the names of the locks
-     * @param options {@link Option#waitAtMost}, by default 10 s, and {@link Option#refresh}
+     * @param options {@link Option#waitAtMost}, by default 10 s, {@link Option#refresh} and {@link Option#lockOnly}
      */
     public void lockIn(Collection<String> names, Option... options) {
         Jdbc.lockIn(SpringConnections.require(dataSource), names, options);
@@ -104,12 +104,12 @@ public final class SpringGuards {
      *
      * @param store where the locks are kept
      * @param names the mutexes to take
-     * @param options only {@link Option#refresh}
+     * @param options only {@link Option#refresh} and {@link Option#lockOnly}
      */
     public void join(Store store, Collection<String> names, Option... options) {
         Map<String, Object> request = Option.collect(options);
-        if (!Set.of(Options.REFRESH).containsAll(request.keySet())) {
-            throw HoldfastException.of("HF_EINVALID", "join has only the option refresh");
+        if (!Set.of(Options.REFRESH, Options.LOCK_ONLY).containsAll(request.keySet())) {
+            throw HoldfastException.of("HF_EINVALID", "join has only the options refresh and lockOnly");
         }
         Option.waitAtMost(Duration.ofSeconds(10)).addTo(request);
         Connection connection = SpringConnections.require(dataSource);

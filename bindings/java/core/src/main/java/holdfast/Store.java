@@ -142,7 +142,7 @@ public final class Store implements AutoCloseable {
      *
      * @param name the name of the lock
      * @param options {@link Option#waitAtMost}, {@link Option#fair}, {@link Option#lease}, {@link Option#firmLease},
-     *     {@link Option#maxHold}, {@link Option#minHold} and {@link Option#note}
+     *     {@link Option#maxHold}, {@link Option#minHold}, {@link Option#note} and {@link Option#lockOnly}
      * @return the grant, for try-with-resources
      * @throws HoldfastException.Busy if the wait ends first
      * @throws InterruptedException if the thread is interrupted. It has acquired nothing then

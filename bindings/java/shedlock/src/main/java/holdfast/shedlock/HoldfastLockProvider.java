@@ -59,6 +59,7 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
         try {
             Grant grant = store.lock(
                     name,
+                    Option.lockOnly(), // it only decides who runs the job, perhaps inside its transaction
                     Option.waitAtMost(Duration.ZERO),
                     Option.firmLease(TaskLock.leaseOf(configuration)),
                     Option.minHold(configuration.getLockAtLeastFor()));

@@ -107,7 +107,7 @@ record JoiningRunner(SpringLocks locks, OuterTransactions outer, Settings settin
         String caller = TransactionSynchronizationManager.getCurrentTransactionName();
         String message = name() + " was called inside the transaction " + (caller == null ? "of its caller" : caller)
                 + ", " + reason + "; call it outside that transaction, or give it one of its own with REQUIRES_NEW";
-        return refusal(message);
+        return refusal(settings.isOnce() ? message : message + ", or lockOnly if its lock protects no rows");
     }
 
     private static HoldfastException refusal(String message) {

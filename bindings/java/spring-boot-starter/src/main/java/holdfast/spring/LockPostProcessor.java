@@ -102,10 +102,10 @@ final class LockPostProcessor implements SmartInstantiationAwareBeanPostProcesso
         Methods.requireLockable(method, type);
         Advised proxy = requireProxy(bean, method, type);
         TransactionAdvice found = findOrImplyTransaction(proxy, method, type);
-        TransactionAdvice transaction = found != null && found.needsTransaction() ? found : null;
+        TransactionAdvice transaction = found != null && runsTransaction(found, method) ? found : null;
         Settings settings = new Settings(method, beans, transaction != null);
         if (transaction != null) transaction.requireGuardable(settings.isOnce());
-        else if (switches.hasGuards()) ForeignTransactions.requireNoneOn(method);
+        else if (switches.hasGuards() && !settings.isLockOnly()) ForeignTransactions.requireNoneOn(method);
 
         Supplier<Runner> runner = SingletonSupplier.of(
                 () -> explained(method, () -> beans.getBean(Runners.class).of(settings, type, transaction)));
@@ -123,6 +123,12 @@ final class LockPostProcessor implements SmartInstantiationAwareBeanPostProcesso
         proxy.addAdvisor(proxy.indexOf(next), advisor);
         if (transaction != null) adviseTransaction(proxy, transaction, method, type);
         return advisor;
+    }
+
+    /** Otherwise the lock lies around Spring's own advice, as it does around a method without a transaction. */
+    private static boolean runsTransaction(TransactionAdvice advice, Method method) {
+        if (!Methods.isOnlyLocked(method)) return advice.needsTransaction();
+        return advice.beginsTransaction() && !advice.attribute().isReadOnly() && !Methods.isLockOnly(method);
     }
 
     /** An implied transaction lies inside all other advice, which may choose the database or begin a transaction. */

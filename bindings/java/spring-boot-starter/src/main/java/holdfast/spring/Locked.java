@@ -28,7 +28,8 @@ import java.lang.annotation.Target;
  *       commits by default, unless the method also has {@link Once}.
  *   <li>With the propagation {@code SUPPORTS}, {@code NOT_SUPPORTED} or {@code NEVER}, the method has a lock, but no
  *       transaction and no guard.
- *   <li>With {@code readOnly}, {@code NESTED} or {@code MANDATORY}, the application does not start.
+ *   <li>With {@code readOnly}, {@code NESTED} or {@code MANDATORY}, the method is locked like one without
+ *       {@code @Transactional}, and Spring then begins, joins or demands its transaction as usual.
  *   <li>With {@code REQUIRES_NEW}, the call suspends its caller's transaction, and takes all these steps itself.
  * </ul>
  *
@@ -86,6 +87,16 @@ public @interface Locked {
      * @return entity classes or their supertypes
      */
     Class<?>[] refresh() default {};
+
+    /**
+     * Whether the lock is only a lock, as {@link holdfast.Option#lockOnly} says. It is then taken before the method's
+     * own transaction, if there is one, and released when the method returns, even inside a caller's transaction. No
+     * transaction gets a guard for it, so the method can have no {@link #retries}. Beside {@link Once} and
+     * {@code @Transactional}, the guard stays, and the option only limits what is reloaded.
+     *
+     * @return true for a lock that protects no rows
+     */
+    boolean lockOnly() default false;
 
     /**
      * How long a call waits in all, for the lock, at the guard and over its retries, before it fails with

@@ -68,6 +68,17 @@ final class Methods {
         return AnnotatedElementUtils.hasAnnotation(method, TransactionLock.class);
     }
 
+    static boolean isLockOnly(Method method) {
+        MergedAnnotations all = MergedAnnotations.from(method, SearchStrategy.TYPE_HIERARCHY);
+        return Stream.of(all.get(Locked.class), all.get(TransactionLock.class), all.get(Once.class))
+                .anyMatch(annotation -> annotation.isPresent() && annotation.getBoolean("lockOnly"));
+    }
+
+    /** Tells whether the method has {@link Locked} alone, and so can do without a transaction that Holdfast begins. */
+    static boolean isOnlyLocked(Method method) {
+        return !hasTransactionLock(method) && !AnnotatedElementUtils.hasAnnotation(method, Once.class);
+    }
+
     /** Tells whether the method or its class has the annotation of this name. */
     static boolean has(Method method, String annotation) {
         return Stream.of(method, method.getDeclaringClass())

@@ -71,6 +71,14 @@ public @interface Once {
     Class<?>[] refresh() default {};
 
     /**
+     * Whether the call leaves alone all entities that {@link #refresh} does not name, as {@link
+     * holdfast.Option#lockOnly} says. Beside another lock, it is enough that one annotation says so.
+     *
+     * @return true if the method uses no entity from before the call, apart from those of {@link #refresh}
+     */
+    boolean lockOnly() default false;
+
+    /**
      * Whether every caller, the first too, gets what the result's JSON decodes to, even if that is another value.
      * Where the return type says only {@code Object} or {@code ?}, the copy has maps, lists, texts and numbers.
      *

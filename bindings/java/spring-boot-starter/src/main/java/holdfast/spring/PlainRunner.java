@@ -46,7 +46,7 @@ class PlainRunner implements Runner {
 
     /** Runs under all locks of the call. */
     Object runMethod(Call call, LockContext context, List<GrantState> grants) throws Exception {
-        if (!call.names.isEmpty()) context.onBegin(() -> locks.afterBegin(grants));
+        if (!call.names.isEmpty() && !settings.isLockOnly()) context.onBegin(() -> locks.afterBegin(grants));
         Object result = call.runMethod(context);
         if (call.key == null || !context.hasRequestedRollback()) return result;
         if (!context.hasCommitted()) throw new RollbackWatch.Requested(result);
@@ -71,7 +71,8 @@ class PlainRunner implements Runner {
         try (HeldLocks held = new HeldLocks(job)) {
             acquireAll(call, held);
             String period = job == null ? null : job.period();
-            LockContext context = new LockContext(call.names, manager(), period, held::lost);
+            List<String> guarded = settings.isLockOnly() ? List.of() : call.names;
+            LockContext context = new LockContext(guarded, manager(), period, held::lost);
             Object result = runMethod(call, context, held.grants);
             if (context.hasCommitted() && !context.hasShownLoss()) releaseAfterCommit(held, call);
             return result;

@@ -63,6 +63,7 @@ final class Runners {
         String problem = type == null ? null : findUnreadable(settings.method, ResolvableType.forType(type));
         if (problem != null) throw new IllegalStateException(problem);
         Runner alone = withForm(settings, form, advice);
+        if (settings.isLockOnly() && Methods.isOnlyLocked(settings.method)) return alone;
         boolean requiresNew = advice != null && advice.requiresNew();
         // In a test on H2, the store in memory stands in for the database's locks.
         if (settings.hasTransactionLock() && alone instanceof GuardedRunner) {

@@ -75,10 +75,15 @@ final class Settings {
         if (transactionLock != null) readTransactionLock(isTransactional);
         if (once != null) readOnce(isTransactional);
         readRefresh();
+        if (isLockOnly()) lockOptions.add(Option.lockOnly());
     }
 
     boolean hasTransactionLock() {
         return transactionLock != null;
+    }
+
+    boolean isLockOnly() {
+        return Methods.isLockOnly(method);
     }
 
     boolean isOnce() {
@@ -188,7 +193,10 @@ final class Settings {
 
     private void readLocked(boolean isTransactional) {
         readLock(locked.key());
-        require(retries == 0 || isTransactional, "retries repeats a transaction; add @Transactional");
+        require(
+                retries == 0 || isTransactional,
+                "retries repeats a guarded transaction; add @Transactional with REQUIRED or REQUIRES_NEW, and "
+                        + "remove readOnly and lockOnly");
         require(
                 whenBusy != WhenBusy.SKIP || resolve(locked.minHold()).isEmpty() || !isRetryable(),
                 "minHold keeps the name taken after a failure, so @Retryable's next try would be skipped, and the call "

@@ -75,6 +75,10 @@ record TransactionAdvice(
         };
     }
 
+    boolean beginsTransaction() {
+        return attribute.getPropagationBehavior() == TransactionDefinition.PROPAGATION_REQUIRED || requiresNew();
+    }
+
     boolean requiresNew() {
         return attribute.getPropagationBehavior() == TransactionDefinition.PROPAGATION_REQUIRES_NEW;
     }
@@ -96,11 +100,12 @@ record TransactionAdvice(
 
     /** Throws IllegalArgumentException unless the method would join a guarded transaction, and can write there. */
     void requireGuardable(boolean isOnce) {
-        if (attribute.getPropagationBehavior() != TransactionDefinition.PROPAGATION_REQUIRED && !requiresNew()) {
+        if (!beginsTransaction()) {
             throw new IllegalArgumentException("its propagation is not supported; use REQUIRED or REQUIRES_NEW");
         }
         if (attribute.isReadOnly()) {
-            throw new IllegalArgumentException("its transaction is read-only, but a guard is a write; remove readOnly");
+            throw new IllegalArgumentException(
+                    "its transaction is read-only, but a mark or a transaction lock is a write; remove readOnly");
         }
         if (isOnce && hasNoRollbackRule()) {
             throw new IllegalArgumentException("noRollbackFor would commit the work of a failed call, which the next "

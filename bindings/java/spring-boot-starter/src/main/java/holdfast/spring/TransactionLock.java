@@ -61,6 +61,14 @@ public @interface TransactionLock {
     Class<?>[] refresh() default {};
 
     /**
+     * Whether the lock leaves alone all entities that {@link #refresh} does not name, as an advisory lock does. It
+     * still lasts until the transaction ends. See {@link holdfast.Option#lockOnly}.
+     *
+     * @return true if the method uses no other entity from before the lock
+     */
+    boolean lockOnly() default false;
+
+    /**
      * How long a call waits for the lock, before it fails with {@link holdfast.HoldfastException.Busy}. A transaction
      * that it has joined can then go on. MySQL rounds the wait up to whole seconds.
      *

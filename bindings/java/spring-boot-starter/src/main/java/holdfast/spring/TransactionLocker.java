@@ -37,7 +37,7 @@ public class TransactionLocker {
      * Locks these names until the thread's open transaction ends.
      *
      * @param names at least one name. Their order does not matter
-     * @param options {@link Option#waitAtMost}, by default 10 s, and {@link Option#refresh}
+     * @param options {@link Option#waitAtMost}, by default 10 s, {@link Option#refresh} and {@link Option#lockOnly}
      * @throws HoldfastException.Busy if the wait ends first. The transaction can go on
      * @throws HoldfastException.Retry after a deadlock, or if the transaction's snapshot hides an earlier holder's
      *     commit. The transaction cannot commit then
@@ -58,8 +58,8 @@ public class TransactionLocker {
      * @param <E> the checked exception of the work
      * @param names at least one name. Their order does not matter
      * @param work what to do under the locks
-     * @param options {@link Option#waitAtMost}, {@link Option#refresh} and {@link Option#retries}, as in
-     *     {@link TransactionLock}
+     * @param options {@link Option#waitAtMost}, {@link Option#refresh}, {@link Option#lockOnly} and
+     *     {@link Option#retries}, as in {@link TransactionLock}
      * @return the result of the work
      * @throws E if the work throws it. A transaction that the call has begun is rolled back then
      */

@@ -56,9 +56,9 @@ public final class LockIn {
     }
 
     public static LockIn of(Collection<String> names, Map<String, Object> terms) {
-        if (!Set.of("wait", Options.POOL, Options.REFRESH).containsAll(terms.keySet())) {
+        if (!Set.of("wait", Options.POOL, Options.REFRESH, Options.LOCK_ONLY).containsAll(terms.keySet())) {
             throw HoldfastException.of(
-                    "HF_EINVALID", "lockIn has only the options waitAtMost, refresh and takeOverThrough");
+                    "HF_EINVALID", "lockIn has only the options waitAtMost, refresh, lockOnly and takeOverThrough");
         }
         long wait = Database.waitOf(terms);
         return new LockIn(names, wait, (DataSource) terms.get(Options.POOL), Tally.PROCESS, Refresh.of(terms));

@@ -39,6 +39,7 @@ final class Acquisition {
         if (request.remove(Options.REFRESH) != null && (op.equals("once") || op.equals("semaphore"))) {
             throw HoldfastException.of("HF_EINVALID", "the option refresh needs a lock or a transaction, not a " + op);
         }
+        request.remove(Options.LOCK_ONLY);
         isFirm = request.remove(Options.FIRM) != null;
         called = request.remove(Options.CALLED) instanceof Moment moment ? moment : Moment.now();
     }

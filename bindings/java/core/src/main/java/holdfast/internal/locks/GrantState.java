@@ -76,7 +76,11 @@ public final class GrantState implements AutoCloseable {
     }
 
     public static Refresh refreshOf(List<GrantState> grants) {
-        return grants.stream().map(grant -> grant.refresh).reduce(Refresh.DEFAULT, Refresh::and);
+        return grants.stream().map(grant -> grant.refresh).reduce(Refresh::and).orElse(Refresh.DEFAULT);
+    }
+
+    public boolean isLockOnly() {
+        return refresh.isLockOnly();
     }
 
     /** Returns a future that completes when one of the grants is lost. */

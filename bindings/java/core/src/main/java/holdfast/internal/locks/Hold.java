@@ -18,9 +18,10 @@ public final class Hold {
      *
      * @param lease in milliseconds, or 0 for a lock that is renewed
      */
-    record Level(Mode mode, long lease, boolean isFirm) {
+    record Level(Mode mode, long lease, boolean isFirm, boolean isLockOnly) {
         static Level of(Mode mode, Map<String, Object> options) {
-            return new Level(mode, (Long) options.getOrDefault("lease", 0L), options.containsKey(Options.FIRM));
+            long lease = (Long) options.getOrDefault("lease", 0L);
+            return new Level(mode, lease, options.containsKey(Options.FIRM), Options.isLockOnly(options));
         }
 
         boolean isRenewed() {
@@ -60,6 +61,21 @@ public final class Hold {
         return count;
     }
 
+    /** Counts the exclusive levels that concern transactions, which are those without lockOnly. */
+    long countTied() {
+        return levels.stream()
+                .filter(level -> level.mode() != Mode.READ && !level.isLockOnly())
+                .count();
+    }
+
+    /** Returns the level that the next unlock of this mode removes. */
+    Level latest(Mode mode) {
+        return levels.reversed().stream()
+                .filter(level -> level.mode() == mode)
+                .findFirst()
+                .orElseThrow();
+    }
+
     boolean isEmpty() {
         return levels.isEmpty() && kept == null;
     }
@@ -70,7 +86,7 @@ public final class Hold {
 
     /** Tells whether the thread has neither unlocked this exclusive lock nor asked about its loss. */
     boolean isInUse() {
-        return !isBorrowed && abandoned == null && count(Mode.MUTEX) + count(Mode.WRITE) > 0;
+        return !isBorrowed && abandoned == null && countTied() > 0;
     }
 
     public boolean isRenewed() {
@@ -119,9 +135,7 @@ public final class Hold {
 
     /** Removes the latest level of this mode. The last level releases, and a writer's last level downgrades. */
     void leave(Mode mode) {
-        int latest = levels.size() - 1;
-        while (levels.get(latest).mode() != mode) latest--;
-        levels.remove(latest);
+        levels.remove(levels.lastIndexOf(latest(mode)));
         settle(mode);
     }
 

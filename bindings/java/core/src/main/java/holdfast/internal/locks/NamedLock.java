@@ -41,7 +41,7 @@ public record NamedLock(StoreClient store, String name, Mode mode) {
         LockHooks hooks = store.hooks;
         RuntimeException failure = store.holds().failure;
         try {
-            RuntimeException refusal = hooks != null && mode != Mode.READ ? hooks.beforeUnlock(this) : null;
+            RuntimeException refusal = hooks != null && isTied() ? hooks.beforeUnlock(this) : null;
             store.holds().leave(name, mode);
             if (refusal != null) throw refusal;
         } catch (IllegalMonitorStateException e) {
@@ -57,9 +57,16 @@ public record NamedLock(StoreClient store, String name, Mode mode) {
         return error;
     }
 
+    /** Tells whether the level of the next unlock concerns transactions. */
+    private boolean isTied() {
+        return mode != Mode.READ
+                && !store.holds().require(name, mode).latest(mode).isLockOnly();
+    }
+
+    /** Tells whether the thread has only one level that concerns transactions, and no transaction keeps the lock. */
     public boolean isLastLevel() {
         Hold hold = store.holds().require(name, mode);
-        return hold.count(mode) == 1 && !hold.isKept();
+        return hold.countTied() == 1 && !hold.isKept();
     }
 
     /** Keeps the name taken beyond the last unlock. Returns the action that ends this, or null if it was kept. */

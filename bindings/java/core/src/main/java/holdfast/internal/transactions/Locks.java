@@ -13,6 +13,7 @@ import holdfast.internal.locks.PoolWaits;
 import holdfast.internal.locks.StoreClient;
 import holdfast.internal.values.Cancellation;
 import holdfast.internal.values.Mark;
+import holdfast.internal.values.Refresh;
 import holdfast.internal.values.Results;
 import java.sql.Connection;
 import java.util.ArrayList;
@@ -136,6 +137,11 @@ public final class Locks implements AutoCloseable {
     private void add(GrantState grant) {
         grants.add(grant);
         if (terms.isGuarded()) grant.requireStamps();
+    }
+
+    /** Returns what the call, and the thread's own locks that it shares, have asked for. */
+    public Refresh refresh() {
+        return grants.stream().map(grant -> grant.refresh).reduce(terms.refresh(), Refresh::and);
     }
 
     /** Returns the stamps to guard. A second guard in one database would wait for this thread's own transaction. */

@@ -24,6 +24,7 @@ import java.util.Set;
 public final class Terms {
     private static final Set<String> OF_LOCKS =
             Set.of("wait", "fair", "lease", Options.FIRM, "maxHold", "minHold", "note");
+    private static final Set<String> OF_CLIENT = Set.of(Options.REFRESH, Options.LOCK_ONLY);
     private static final long KEEP_MIN = 100;
 
     final List<String> names;
@@ -56,7 +57,13 @@ public final class Terms {
     private void checkOption(String name) {
         String option = "the option " + (name.equals(Options.REQUEST) ? "request" : name);
         switch (name) {
-            case "wait", "retries", Options.CALLED, Options.LOCK_IN, Options.UNGUARDED, Options.REFRESH -> {}
+            case "wait",
+                    "retries",
+                    Options.CALLED,
+                    Options.LOCK_IN,
+                    Options.UNGUARDED,
+                    Options.REFRESH,
+                    Options.LOCK_ONLY -> {}
             case Options.REQUEST, "keep", "every" -> require(mark != null, option + " needs a key; call once()");
             case "zone", "offset", "period", "tries" -> require(isPeriodic(), option + " needs the option every");
             default -> {
@@ -164,7 +171,7 @@ public final class Terms {
     /** Returns the options of the agent's "mutex". */
     Map<String, Object> ofMutex() {
         Map<String, Object> request = withRestOfWait();
-        request.keySet().removeIf(name -> !OF_LOCKS.contains(name) && !name.equals(Options.REFRESH));
+        request.keySet().removeIf(name -> !OF_LOCKS.contains(name) && !OF_CLIENT.contains(name));
         return request;
     }
 

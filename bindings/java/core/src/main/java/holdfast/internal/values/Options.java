@@ -33,7 +33,14 @@ public final class Options {
     /** The member with a {@link Refresh}. The agent never sees it. */
     public static final String REFRESH = "refresh";
 
+    /** The member of {@code Option.lockOnly}. The agent never sees it. */
+    public static final String LOCK_ONLY = "lockOnly";
+
     private Options() {}
+
+    public static boolean isLockOnly(Map<String, Object> options) {
+        return options.containsKey(LOCK_ONLY);
+    }
 
     /** Rounds up, because 0 stands for the default. */
     public static long millis(Duration time) {

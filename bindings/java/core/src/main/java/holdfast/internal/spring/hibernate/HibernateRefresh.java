@@ -20,6 +20,7 @@ import org.hibernate.type.Type;
  */
 final class HibernateRefresh {
     private final SessionImplementor session;
+    private final Refresh refresh;
     private final boolean refusesConflicts;
     private final HibernateVersions versions;
     private final HibernateValues values;
@@ -32,6 +33,7 @@ final class HibernateRefresh {
     /** @param refusesConflicts false to leave an entity that would fail the call as it is */
     HibernateRefresh(SessionImplementor session, Refresh refresh, boolean refusesConflicts) {
         this.session = session;
+        this.refresh = refresh;
         this.refusesConflicts = refusesConflicts;
         versions = new HibernateVersions(session, refresh);
         values = new HibernateValues(session);
@@ -41,13 +43,19 @@ final class HibernateRefresh {
 
     void run() {
         try {
-            boolean savesFirst = HibernateEntity.loadedIn(session).stream().anyMatch(this::mayHaveUnsavedElements);
+            boolean savesFirst = covered().stream().anyMatch(this::mayHaveUnsavedElements);
             boolean isSaved = savesFirst && saveChanges();
-            compare(HibernateEntity.loadedIn(session), isSaved);
+            compare(covered(), isSaved);
             if (!stale.isEmpty() && (isSaved || saveChanges())) reload();
         } finally {
             changes.putBack();
         }
+    }
+
+    private List<HibernateEntity> covered() {
+        return HibernateEntity.loadedIn(session).stream()
+                .filter(entity -> refresh.covers(entity.object.getClass()))
+                .toList();
     }
 
     private boolean mayHaveUnsavedElements(HibernateEntity entity) {

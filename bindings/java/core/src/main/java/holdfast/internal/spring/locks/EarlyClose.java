@@ -12,7 +12,8 @@ import holdfast.internal.spring.thread.SpringThread;
 final class EarlyClose {
     private static final String PROBLEM =
             " closes a Grant before its transaction commits, which can lose updates; put @Locked "
-                    + "with all its names on the @Transactional method, or use SpringGuards.join";
+                    + "with all its names on the @Transactional method, use SpringGuards.join, or if the lock protects "
+                    + "no rows, give it lockOnly";
 
     private WriteWatch writes;
 

@@ -23,6 +23,7 @@ import holdfast.internal.transactions.Calls;
 import holdfast.internal.transactions.LossRule;
 import holdfast.internal.transactions.Terms;
 import holdfast.internal.values.Cancellation;
+import holdfast.internal.values.Options;
 import holdfast.internal.values.Refresh;
 import java.sql.Connection;
 import java.time.Duration;
@@ -94,9 +95,9 @@ public final class SpringLocks implements LockHooks {
     }
 
     private void checkForeign() {
-        if (!isInForeign.getAsBoolean() || isCalledByShedLock()) return;
+        if (!isInForeign.getAsBoolean()) return;
         String text = caller() + " locks inside @DSTransactional, so the lock would be free before the commit; "
-                + "use @TransactionLock, or lock before that transaction begins";
+                + "use @TransactionLock, lock before that transaction begins, or give the lock lockOnly";
         throw HoldfastException.of("HF_ETRANSACTION", text);
     }
 
@@ -320,6 +321,21 @@ public final class SpringLocks implements LockHooks {
     /** Two transactions that keep their locks can wait for each other, so a second lock's wait needs a limit. */
     @Override
     public void lock(NamedLock lock, Map<String, Object> options) throws InterruptedException {
+        if (Options.isLockOnly(options)) lockOnly(lock, options);
+        else lockAndTie(lock, options);
+    }
+
+    private static void lockOnly(NamedLock lock, Map<String, Object> options) throws InterruptedException {
+        lock.take(options);
+        try {
+            if (lock.holdCount() == 1) Sessions.refresh(Refresh.of(options));
+        } catch (RuntimeException e) {
+            lock.unlock();
+            throw e;
+        }
+    }
+
+    private void lockAndTie(NamedLock lock, Map<String, Object> options) throws InterruptedException {
         Map<String, Object> request = new HashMap<>(options);
         if (!store.holds().hasTaken(lock.name())) checkForeign();
         Deadline limit = Database.limitOf(request);
@@ -369,9 +385,10 @@ public final class SpringLocks implements LockHooks {
 
     @Override
     public void afterGrant(GrantState grant) {
-        checkForeign();
-        if (!SpringThread.canWrite()) forgetEarlierReads(grant);
-        else if (JoinedLocks.current().isRunning() && !isCalledByShedLock()) watchClose(grant);
+        if (!grant.isLockOnly()) checkForeign();
+        if (grant.isLockOnly()) Sessions.refresh(grant.refresh);
+        else if (!SpringThread.canWrite()) forgetEarlierReads(grant);
+        else if (JoinedLocks.current().isRunning()) watchClose(grant);
     }
 
     private static void watchClose(GrantState grant) {
@@ -380,12 +397,6 @@ public final class SpringLocks implements LockHooks {
         grant.beforeUnguardedClose = () -> {
             if (transaction.isRunning()) close.forbidCommitIfWritten(caller());
         };
-    }
-
-    /** ShedLock's advice may lie inside that of a job's transaction, and its lock only decides who runs the job. */
-    private static boolean isCalledByShedLock() {
-        return StackWalker.getInstance()
-                .walk(frames -> frames.anyMatch(frame -> frame.getClassName().startsWith("holdfast.shedlock.")));
     }
 
     /** The deadline is null if the caller has given no limit. */

@@ -44,6 +44,7 @@ public final class Sessions {
     }
 
     private static void refresh(Refresh refresh, boolean refusesConflicts) {
+        if (refresh.isLockOnly() && refresh.classes().isEmpty()) return;
         if (Libraries.HAS_HIBERNATE && !Libraries.HAS_RECENT_HIBERNATE) requireKnown();
         refresh.classes().forEach(Sessions::requireEntity);
         clearQueryCaches();

@@ -7,7 +7,6 @@ import holdfast.internal.base.Libraries;
 import holdfast.internal.guards.LockedRows;
 import holdfast.internal.guards.OwnedScope;
 import holdfast.internal.jdbc.SqlErrors;
-import holdfast.internal.locks.GrantState;
 import holdfast.internal.spring.locks.JoinedLocks;
 import holdfast.internal.spring.locks.SpringRivals;
 import holdfast.internal.spring.locks.SpringUnguarded;
@@ -86,7 +85,7 @@ public final class ManagerTransaction extends OwnedTransaction {
     @Override
     public void prepare() {
         JoinedLocks.current().ownBy(locks, connection);
-        entities.beginAttempt(locks.terms.refresh().and(GrantState.refreshOf(locks.grants)));
+        entities.beginAttempt(locks.refresh());
         watchRoute.run();
     }
 

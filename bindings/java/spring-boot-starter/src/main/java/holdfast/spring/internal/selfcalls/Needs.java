@@ -23,6 +23,7 @@ final class Needs {
     /** Stands for the transaction of a template, whose manager and rules the code does not show. */
     static final String ANY_TRANSACTION = TRANSACTION + "*";
 
+    private static final String GUARD = LOCK + "guarded";
     private static final String CHECKED_ROLLBACK = TRANSACTION + "rollbackFor";
 
     private Needs() {}
@@ -43,6 +44,7 @@ final class Needs {
         Locked locked = AnnotatedElementUtils.findMergedAnnotation(method, Locked.class);
         Once once = AnnotatedElementUtils.findMergedAnnotation(method, Once.class);
         if (locked != null) List.of(locked.key()).forEach(key -> given.add(LOCK + key));
+        if (locked != null && !locked.lockOnly()) given.add(GUARD);
         TransactionLock lock = AnnotatedElementUtils.findMergedAnnotation(method, TransactionLock.class);
         if (lock != null) List.of(lock.key()).forEach(key -> given.add(TRANSACTION_LOCK + key));
         if (once != null) addMark(given, once, transaction == null ? "store" : managerOf(transaction));
