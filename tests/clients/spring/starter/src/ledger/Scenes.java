@@ -46,10 +46,15 @@ abstract class Scenes {
     @BeforeAll
     void start() {
         ledger = new Ledger(List.of(Refunds.class),
+                "spring.datasource.hikari.transaction-isolation=TRANSACTION_" + isolation(),
                 "spring.jpa.properties.hibernate.generate_statistics=true",
                 "spring.jpa.properties.hibernate.session.events.log=false",
                 "spring.jpa.properties.hibernate.cache.region.factory_class=" + Rarities.Regions.class.getName());
         entities = ledger.entities;
+    }
+
+    String isolation() {
+        return "READ_COMMITTED";
     }
 
     @AfterAll
@@ -104,6 +109,10 @@ abstract class Scenes {
             case "guard" -> underGuard(name, work);
             case "join" -> ledger.inTransaction(() -> {
                 new SpringGuards(bean(DataSource.class)).join(bean(Store.class), List.of(name), FOR_DEPOSITS);
+                work.run();
+            });
+            case "joined lockIn" -> ledger.inTransaction(() -> {
+                lock(FOR_DEPOSITS);
                 work.run();
             });
             default -> Locks.Form.valueOf(form).run(ledger.namingLocks, name, work);

@@ -10,6 +10,7 @@ import holdfast.internal.jdbc.Shards;
 import holdfast.internal.jdbc.SqlErrors;
 import java.sql.Connection;
 import java.util.List;
+import java.util.stream.Stream;
 
 /** Sends the guard of a store's lock in a transaction that the application has begun. */
 public final class Guard {
@@ -32,6 +33,14 @@ public final class Guard {
         LockedRows rows = LockedRows.of(connection);
         if (rows != null) rows.addGuard(stamps);
         else Sweep.sometimesThrough(null, database, stamps.size());
+    }
+
+    /** On MySQL, a transaction with {@link LockedRows} writes each row for the guard, and again for the permission. */
+    static List<String> writesOf(List<String> stamps) {
+        return stamps.stream()
+                .map(LockedRows::digestOf)
+                .flatMap(digest -> Stream.of(digest, digest))
+                .toList();
     }
 
     /** Without a savepoint, PostgreSQL would answer a commit after a refusal with a silent rollback. */

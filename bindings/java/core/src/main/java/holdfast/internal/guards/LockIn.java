@@ -10,6 +10,7 @@ import holdfast.internal.counts.Refusals;
 import holdfast.internal.counts.Tally;
 import holdfast.internal.jdbc.Database;
 import holdfast.internal.jdbc.Framework;
+import holdfast.internal.jdbc.Reload;
 import holdfast.internal.jdbc.Savepoint;
 import holdfast.internal.jdbc.Shards;
 import holdfast.internal.jdbc.SqlErrors;
@@ -100,9 +101,15 @@ public final class LockIn {
         LockedRows rows = LockedRows.of(connection);
         if (rows == null) return onBareConnection(Database.single(connection), work);
         Framework.Managed managed = Framework.CURRENT.transactionOf(connection);
-        if (managed != null) managed.lockIn(() -> take(rows, true), refresh);
+        if (managed != null) takeIn(managed, rows);
         else take(rows, true);
         return work == null ? null : work.run();
+    }
+
+    private void takeIn(Framework.Managed managed, LockedRows rows) {
+        Reload reload = Framework.CURRENT.reload(refresh);
+        ReloadAhead ahead = new ReloadAhead(rows.database.connection, reload);
+        managed.lockIn(() -> ahead.around(digests, this::left, () -> take(rows, true)), reload);
     }
 
     /** Returns whether any name is new to the transaction. */
@@ -136,7 +143,7 @@ public final class LockIn {
         Sweep.sometimesThrough(pool, database, digests.size());
         boolean wasInWork = isInWork();
         try {
-            Framework.CURRENT.forgetReads(refresh);
+            Framework.CURRENT.reload(refresh).afterLock();
             if (work == null) return null;
             IS_IN_WORK.set(true);
             T result = work.run();

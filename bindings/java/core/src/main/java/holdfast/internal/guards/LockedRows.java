@@ -69,7 +69,7 @@ public final class LockedRows {
                 .anyMatch(other -> other.database.address().equals(database.address()));
     }
 
-    private boolean hasAny(Set<String> digests) {
+    boolean hasAny(Set<String> digests) {
         return entries.stream().map(LockedRows::digestOf).anyMatch(digests::contains);
     }
 
@@ -77,7 +77,7 @@ public final class LockedRows {
         return entry.contains("-");
     }
 
-    private static String digestOf(String entry) {
+    static String digestOf(String entry) {
         return isStamp(entry) ? entry.split("-")[1] : entry;
     }
 

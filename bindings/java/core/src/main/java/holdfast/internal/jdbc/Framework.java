@@ -18,7 +18,7 @@ public interface Framework {
     /** A transaction that the framework will commit. */
     interface Managed extends OpenTransaction {
         /** Takes transaction locks. The step returns whether any of them is new to the transaction. */
-        void lockIn(BooleanSupplier step, Refresh refresh);
+        void lockIn(BooleanSupplier step, Reload reload);
 
         /** Makes sure that a mark on this connection commits only together with its work. */
         void prepareMark(Connection connection);
@@ -51,8 +51,10 @@ public interface Framework {
     /** Runs before work that is done once for this key. */
     default void beforeOnce(String key) {}
 
-    /** Keeps the caches of an open transaction from answering with what they have read before a lock. */
-    default void forgetReads(Refresh refresh) {}
+    /** Returns what keeps the caches of an open transaction from answering with what they have read before a lock. */
+    default Reload reload(Refresh refresh) {
+        return Reload.NONE;
+    }
 
     /** Tells whether the framework keeps a connection for the thread. */
     default boolean occupiesConnection() {

@@ -78,7 +78,7 @@ public final class Savepoint {
         }
     }
 
-    private void rollBack() {
+    public void rollBack() {
         if (ofJdbc == null) {
             database.send("ROLLBACK TO SAVEPOINT " + name);
         } else {

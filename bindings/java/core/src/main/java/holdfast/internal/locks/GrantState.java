@@ -12,9 +12,11 @@ import holdfast.internal.base.Deadline;
 import holdfast.internal.base.Moment;
 import holdfast.internal.counts.Tally;
 import holdfast.internal.guards.Guard;
+import holdfast.internal.guards.ReloadAhead;
 import holdfast.internal.guards.TakeOver;
 import holdfast.internal.jdbc.Database;
 import holdfast.internal.jdbc.Framework;
+import holdfast.internal.jdbc.Reload;
 import holdfast.internal.jdbc.WriteWatch;
 import holdfast.internal.values.Options;
 import holdfast.internal.values.Refresh;
@@ -128,8 +130,10 @@ public final class GrantState implements AutoCloseable {
     }
 
     public void guard(Connection connection) {
-        guardDatabase(connection);
-        Framework.CURRENT.forgetReads(refresh);
+        Reload reload = Framework.CURRENT.reload(refresh);
+        Deadline deadline = Deadline.in(Database.WAIT);
+        new ReloadAhead(connection, reload).aroundGuard(stamps(), deadline, () -> guardDatabase(connection));
+        reload.afterLock();
     }
 
     public void guardDatabase(Connection connection) {

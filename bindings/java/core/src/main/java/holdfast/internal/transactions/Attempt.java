@@ -11,9 +11,12 @@ import holdfast.internal.counts.Tally;
 import holdfast.internal.guards.LockIn;
 import holdfast.internal.guards.LockedRows;
 import holdfast.internal.guards.OwnedScope;
+import holdfast.internal.guards.ReloadAhead;
 import holdfast.internal.guards.TakeOver;
 import holdfast.internal.guards.TransactionOwner;
 import holdfast.internal.jdbc.Database;
+import holdfast.internal.jdbc.Framework;
+import holdfast.internal.jdbc.Reload;
 import holdfast.internal.jdbc.SqlErrors;
 import holdfast.internal.locks.StoreClient;
 import holdfast.internal.values.Cancellation;
@@ -21,8 +24,10 @@ import holdfast.internal.values.Encoding;
 import holdfast.internal.values.Mark;
 import holdfast.internal.values.Results;
 import java.sql.SQLException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
+import java.util.function.LongSupplier;
 import javax.sql.DataSource;
 
 /** One try of a call of {@code Transactions}: lock, begin, open, work, close, commit, release. */
@@ -50,6 +55,11 @@ public final class Attempt<T> {
     private OwnedScope scope;
     /** Null until the wait for transaction locks begins. */
     private PrefixWait lockInWait;
+
+    /** Null until the first transaction has begun. */
+    private Reload reload;
+    /** The result that the database has for the key, or null. */
+    private byte[] storedResult;
 
     private boolean hasTakenOver;
     private boolean hasReachedCommit;
@@ -145,6 +155,7 @@ public final class Attempt<T> {
         for (int reopenings = 0; ; reopenings++) {
             if (locks.mayGiveWay()) beginOrGiveWay(begin);
             else transaction = begin.under(locks);
+            if (reload == null) reload = Framework.CURRENT.reload(locks.refresh());
             try {
                 return terms.isGuarded() ? openScope() : null;
             } catch (HoldfastException.Retry e) {
@@ -181,20 +192,29 @@ public final class Attempt<T> {
         try {
             List<String> stamps = locks.stampsFor(transaction.connection());
             rows = transaction.rows(dataSource);
-            boolean needsScope = lockIn == null || locks.mark() != null || !stamps.isEmpty();
-            boolean locksFirst = lockIn != null && !locks.needsConfirmation();
-            rows.owner = needsScope ? TransactionOwner.SCOPE : TransactionOwner.HOLDFAST;
-            if (locksFirst) lockIn.takeFirst(rows);
-            if (lockInWait != null) lockInWait.end(true);
-            scope = needsScope ? new OwnedScope(dataSource, rows, markBeside(stamps)) : null;
-            byte[] done = needsScope ? guard(stamps, locksFirst) : null;
-            rows.add(stamps);
-            if (done == null && needsScope && locksFirst) rows.permission.addLocked(lockIn.digests);
-            mustRun = done == null;
-            return done;
+            List<String> writes = new ArrayList<>(ReloadAhead.digestsOf(stamps));
+            if (lockIn != null) writes.addAll(lockIn.digests);
+            Reload ahead = locks.needsConfirmation() ? Reload.NONE : reload;
+            LongSupplier left = lockIn == null ? terms::databaseWait : lockIn::left;
+            mustRun = new ReloadAhead(transaction.connection(), ahead).around(writes, left, () -> lockAndGuard(stamps));
+            return storedResult;
         } finally {
             if (!mustRun) cancel();
         }
+    }
+
+    /** Returns whether the work must run. */
+    private boolean lockAndGuard(List<String> stamps) {
+        boolean needsScope = lockIn == null || locks.mark() != null || !stamps.isEmpty();
+        boolean locksFirst = lockIn != null && !locks.needsConfirmation();
+        rows.owner = needsScope ? TransactionOwner.SCOPE : TransactionOwner.HOLDFAST;
+        if (locksFirst) lockIn.takeFirst(rows);
+        if (lockInWait != null) lockInWait.end(true);
+        scope = needsScope ? new OwnedScope(dataSource, rows, markBeside(stamps)) : null;
+        storedResult = needsScope ? guard(stamps, locksFirst) : null;
+        rows.add(stamps);
+        if (storedResult == null && needsScope && locksFirst) rows.permission.addLocked(lockIn.digests);
+        return storedResult == null;
     }
 
     private byte[] guard(List<String> stamps, boolean followsLock) {
@@ -219,7 +239,7 @@ public final class Attempt<T> {
         if (rows != null) rows.atEnd(turn::close); // listeners after the commit must not delay the next call
         Moment began = Moment.now();
         try {
-            transaction.prepare();
+            transaction.prepare(reload);
             T result = work.run(transaction);
             if (terms.mark != null) Cancellation.requireNone(terms.mark.key());
             if (locks.hasShownLoss()) {

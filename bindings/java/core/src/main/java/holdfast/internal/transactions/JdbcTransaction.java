@@ -6,6 +6,7 @@ import holdfast.internal.guards.LockedRows;
 import holdfast.internal.guards.OwnedScope;
 import holdfast.internal.jdbc.Database;
 import holdfast.internal.jdbc.OpenTransaction;
+import holdfast.internal.jdbc.Reload;
 import holdfast.internal.jdbc.SqlErrors;
 import java.sql.Connection;
 import java.sql.SQLException;
@@ -69,7 +70,7 @@ public final class JdbcTransaction extends OwnedTransaction implements OpenTrans
     }
 
     @Override
-    public void prepare() {
+    public void prepare(Reload reload) {
         OF_JDBC.set(this);
     }
 

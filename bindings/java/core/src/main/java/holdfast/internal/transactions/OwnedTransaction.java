@@ -3,6 +3,7 @@ package holdfast.internal.transactions;
 
 import holdfast.internal.guards.LockedRows;
 import holdfast.internal.guards.OwnedScope;
+import holdfast.internal.jdbc.Reload;
 import java.sql.Connection;
 import javax.sql.DataSource;
 
@@ -25,7 +26,7 @@ public abstract class OwnedTransaction {
     public abstract LockedRows rows(DataSource dataSource);
 
     /** Runs between the guard and the work. */
-    public abstract void prepare();
+    public abstract void prepare(Reload reload);
 
     /**
      * Sends what is left of the work, closes the scope, and commits. If this returns, the commit has succeeded. The

@@ -41,12 +41,31 @@ final class HibernateChanges {
         return withoutFalseChanges(() -> !session.isDirty() || checkAndFlush(versions));
     }
 
+    /** Like {@link #save}, but all changes wait. */
+    boolean setAside(HibernateVersions versions) {
+        return withoutFalseChanges(() -> {
+            if (session.isDirty()) check(versions, false);
+            return !session.isDirty();
+        });
+    }
+
     void putBack() {
         setAside.forEach(Runnable::run);
     }
 
-    /** An update writes all columns, so an entity whose row has changed must be read again first. */
     private boolean checkAndFlush(HibernateVersions versions) {
+        HibernateEntity stale = check(versions, flushAtCommit());
+        if (flushAtCommit()) session.flush();
+        if (flushAtCommit() || !session.isDirty()) return true;
+        if (stale != null) throw versions.refuseChange(stale);
+        return false;
+    }
+
+    /**
+     * An update writes all columns, so an entity whose row has changed must be read again first. Returns one such
+     * entity, or null.
+     */
+    private HibernateEntity check(HibernateVersions versions, boolean willFlush) {
         HibernateEntity stale = null;
         for (HibernateEntity each : HibernateEntity.allOf(session)) {
             if (each.isWritten()) continue;
@@ -59,13 +78,9 @@ final class HibernateChanges {
                 if (!canWait || each.hasRivalIn(own)) throw versions.refuseChange(each);
                 stale = each;
             }
-            if (canWait && (stale == each || !flushAtCommit()))
-                Arrays.stream(own).forEach(i -> setAside(each, i));
+            if (canWait && (stale == each || !willFlush)) Arrays.stream(own).forEach(i -> setAside(each, i));
         }
-        if (flushAtCommit()) session.flush();
-        if (flushAtCommit() || !session.isDirty()) return true;
-        if (stale != null) throw versions.refuseChange(stale);
-        return false;
+        return stale;
     }
 
     /** Hibernate saves a list by its places, or else as a whole, unless it is a bag of a one-to-many association. */

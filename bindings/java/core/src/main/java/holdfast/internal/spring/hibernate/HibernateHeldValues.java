@@ -6,6 +6,7 @@ import holdfast.internal.spring.thread.SpringThread;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.Consumer;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.type.ComponentType;
 import org.hibernate.type.Type;
@@ -17,6 +18,7 @@ import org.hibernate.type.Type;
 final class HibernateHeldValues {
     private final SessionImplementor session;
     private final HibernateValues values;
+    private final Consumer<Runnable> atCommit;
     private final List<Held> all = new ArrayList<>();
 
     private record Held(HibernateEntity entity, int attribute, Object value) {
@@ -30,7 +32,8 @@ final class HibernateHeldValues {
     }
 
     /** Notes the values before a reload. */
-    HibernateHeldValues(SessionImplementor session) {
+    HibernateHeldValues(SessionImplementor session, Consumer<Runnable> atCommit) {
+        this.atCommit = atCommit;
         this.session = session;
         values = new HibernateValues(session);
         for (HibernateEntity each : HibernateEntity.loadedIn(session)) {
@@ -77,7 +80,7 @@ final class HibernateHeldValues {
     private void watch(Held held) {
         Object copy = held.type().deepCopy(held.value, session.getFactory());
         if (!values.isSame(held.type(), copy, held.value)) return; // nothing would tell a change
-        SpringThread.beforeCommit(() -> {
+        atCommit.accept(() -> {
             if (values.isSame(held.type(), copy, held.value) || isSavedAnyway(held)) return;
             String name = held.entity.persister.getPropertyNames()[held.attribute];
             throw changedAfterReload(held.entity.persister.getEntityName() + "." + name);

@@ -10,6 +10,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Consumer;
 import org.hibernate.collection.spi.PersistentCollection;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.type.Type;
@@ -19,9 +20,18 @@ import org.hibernate.type.Type;
  * row is a conflict, and so is a new version, unless the lock names the class.
  */
 final class HibernateRefresh {
+    enum Occasion {
+        AFTER_LOCK,
+        /** Nothing may be written. */
+        AHEAD_OF_LOCK,
+        /** An entity that would fail a lock stays as it is. */
+        AFTER_OWN_COMMIT
+    }
+
     private final SessionImplementor session;
     private final Refresh refresh;
-    private final boolean refusesConflicts;
+    private final Occasion occasion;
+    private final Consumer<Runnable> atCommit;
     private final HibernateVersions versions;
     private final HibernateValues values;
     private final HibernateChanges changes;
@@ -30,23 +40,28 @@ final class HibernateRefresh {
     /** The objects whose rows a rival has changed. */
     private final Set<Object> changed = HibernateValues.identitySet();
 
-    /** @param refusesConflicts false to leave an entity that would fail the call as it is */
-    HibernateRefresh(SessionImplementor session, Refresh refresh, boolean refusesConflicts) {
+    /** @param atCommit gets the checks for the commit */
+    HibernateRefresh(SessionImplementor session, Refresh refresh, Occasion occasion, Consumer<Runnable> atCommit) {
         this.session = session;
         this.refresh = refresh;
-        this.refusesConflicts = refusesConflicts;
+        this.occasion = occasion;
+        this.atCommit = atCommit;
         versions = new HibernateVersions(session, refresh);
         values = new HibernateValues(session);
         changes = new HibernateChanges(session);
         filters = new HibernateFilters(session);
     }
 
-    void run() {
+    /** Returns false if unsaved changes have kept it from reloading all that is stale. */
+    boolean run() {
         try {
             boolean savesFirst = covered().stream().anyMatch(this::mayHaveUnsavedElements);
             boolean isSaved = savesFirst && saveChanges();
             compare(covered(), isSaved);
-            if (!stale.isEmpty() && (isSaved || saveChanges())) reload();
+            if (stale.isEmpty()) return isSaved || !savesFirst;
+            if (!isSaved && !saveChanges()) return false;
+            reload();
+            return isSaved || !savesFirst;
         } finally {
             changes.putBack();
         }
@@ -64,7 +79,7 @@ final class HibernateRefresh {
 
     private boolean saveChanges() {
         try {
-            return changes.save(versions);
+            return occasion == Occasion.AHEAD_OF_LOCK ? changes.setAside(versions) : changes.save(versions);
         } catch (OptimisticLockException e) {
             throw HibernateVersions.refuse(e);
         }
@@ -72,8 +87,8 @@ final class HibernateRefresh {
 
     private void reload() {
         Runnable checkVersions = versions.watchEntities(); // Hibernate 7 also reloads what a cascade reaches
-        HibernateHeldValues held = new HibernateHeldValues(session);
-        HibernateStaleEntity.reload(List.copyOf(stale.values()), versions);
+        HibernateHeldValues held = new HibernateHeldValues(session, atCommit);
+        HibernateStaleEntity.reload(List.copyOf(stale.values()), versions, atCommit);
         held.restore();
         checkVersions.run();
     }
@@ -143,7 +158,7 @@ final class HibernateRefresh {
     }
 
     private boolean refuse(HibernateEntity entity) {
-        if (refusesConflicts) throw versions.refuse(entity);
+        if (occasion != Occasion.AFTER_OWN_COMMIT) throw versions.refuse(entity);
         return false;
     }
 }

@@ -3,6 +3,7 @@ package holdfast.internal.spring.hibernate;
 
 import holdfast.HoldfastException;
 import holdfast.internal.jdbc.Wrappers;
+import holdfast.internal.spring.hibernate.HibernateRefresh.Occasion;
 import holdfast.internal.spring.thread.SpringThread;
 import holdfast.internal.values.Refresh;
 import jakarta.persistence.CacheRetrieveMode;
@@ -13,6 +14,7 @@ import java.sql.Connection;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.Consumer;
 import org.hibernate.ConnectionReleaseMode;
 import org.hibernate.FlushMode;
 import org.hibernate.HibernateException;
@@ -25,14 +27,8 @@ import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /** The part of {@code Sessions} that needs Hibernate 6.6 or later, for one session. */
-public final class HibernateSession {
+public record HibernateSession(SessionImplementor session) {
     private static final String RETRIEVE_MODE = "jakarta.persistence.cache.retrieveMode";
-
-    private final SessionImplementor session;
-
-    private HibernateSession(SessionImplementor session) {
-        this.session = session;
-    }
 
     public static List<HibernateSession> bound() {
         List<HibernateSession> sessions = new ArrayList<>();
@@ -61,6 +57,11 @@ public final class HibernateSession {
 
     public boolean hasEntities() {
         return !HibernateEntity.allOf(session).isEmpty();
+    }
+
+    /** Tells whether a lock with these options has entities to reload. */
+    public boolean hasEntities(Refresh refresh) {
+        return HibernateEntity.loadedIn(session).stream().anyMatch(each -> refresh.covers(each.object.getClass()));
     }
 
     public boolean hasUnsavedChanges() {
@@ -163,10 +164,37 @@ public final class HibernateSession {
         public void afterCompletion(boolean successful, boolean delayed) {}
     }
 
-    /** Brings the entities up to date after a lock. See {@link HibernateRefresh} for the flag. */
-    public void refresh(Refresh refresh, boolean refusesConflicts) {
+    /** Brings the entities up to date after a lock. */
+    public void refresh(Refresh refresh) {
+        try {
+            refresh(refresh, Occasion.AFTER_LOCK, HibernateSession::checkAtCommit);
+        } catch (RuntimeException e) {
+            throw forbidCommit(e);
+        }
+    }
+
+    public void refreshAfterOwnCommit(Refresh refresh) {
+        refresh(refresh, Occasion.AFTER_OWN_COMMIT, HibernateSession::checkAtCommit);
+    }
+
+    /** Returns false if unsaved changes have kept it from reloading all that is stale. */
+    public boolean refreshWithoutFlush(Refresh refresh, Consumer<Runnable> atCommit) {
+        return refresh(refresh, Occasion.AHEAD_OF_LOCK, atCommit);
+    }
+
+    private boolean refresh(Refresh refresh, Occasion occasion, Consumer<Runnable> atCommit) {
         bypassSharedCache();
-        new HibernateRefresh(session, refresh, refusesConflicts).run();
+        return new HibernateRefresh(session, refresh, occasion, atCommit).run();
+    }
+
+    private static void checkAtCommit(Runnable check) {
+        if (SpringThread.canObserveEnd()) SpringThread.beforeCommit(check);
+    }
+
+    /** The program may catch the conflict, and go on with entities that are partly reloaded. Returns the conflict. */
+    public static RuntimeException forbidCommit(RuntimeException conflict) {
+        if (SpringThread.canObserveEnd()) SpringThread.forbidCommit(conflict);
+        return conflict;
     }
 
     public HibernateEarlier watchEntities(Refresh refresh) {
@@ -185,7 +213,7 @@ public final class HibernateSession {
     }
 
     /** Until the transaction ends, reads go past the second-level cache, which other machines do not update. */
-    private void bypassSharedCache() {
+    public void bypassSharedCache() {
         if (!session.getCacheMode().isGetEnabled() || !SpringThread.canObserveEnd()) return;
         session.setProperty(RETRIEVE_MODE, CacheRetrieveMode.BYPASS);
         TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {

@@ -2,10 +2,10 @@
 package holdfast.internal.spring.hibernate;
 
 import holdfast.internal.spring.hibernate.HibernateEntity.Plural;
-import holdfast.internal.spring.thread.SpringThread;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
 import org.hibernate.Hibernate;
 import org.hibernate.collection.spi.PersistentCollection;
 import org.hibernate.event.spi.RefreshContext;
@@ -22,12 +22,12 @@ import org.hibernate.type.CollectionType;
 record HibernateStaleEntity(
         HibernateEntity entity, List<Plural> whole, List<HibernateFiltered> filtered, HibernateFilters filters) {
     /** Notes all collections first, because Hibernate 7 also fills the entities that a cascade reaches. */
-    static void reload(List<HibernateStaleEntity> all, HibernateVersions versions) {
+    static void reload(List<HibernateStaleEntity> all, HibernateVersions versions, Consumer<Runnable> atCommit) {
         List<List<Plural>> before =
                 all.stream().map(each -> each.entity.collections()).toList();
         all.forEach(each -> each.filtered.forEach(HibernateFiltered::replace));
         all.forEach(HibernateStaleEntity::reload);
-        for (int i = 0; i < all.size(); i++) all.get(i).finish(before.get(i), versions);
+        for (int i = 0; i < all.size(); i++) all.get(i).finish(before.get(i), versions, atCommit);
     }
 
     private void reload() {
@@ -63,14 +63,14 @@ record HibernateStaleEntity(
         return () -> entity.persister.setValue(entity.object, attribute, value);
     }
 
-    private void finish(List<Plural> before, HibernateVersions versions) {
+    private void finish(List<Plural> before, HibernateVersions versions, Consumer<Runnable> atCommit) {
         for (Plural earlier : before) {
             Object present = entity.valueOf(earlier);
             if (present == earlier.value()) continue;
             // The column that the elements refer to may have changed, or a neighbour in an embedded value.
             if (!isExpected(earlier, present)) throw versions.refuse(entity);
             if (earlier.isLoaded()) Hibernate.initialize(present);
-            if (SpringThread.canObserveEnd()) watch(earlier, new HibernateValues(versions.session()));
+            atCommit.accept(watch(earlier, new HibernateValues(versions.session())));
         }
     }
 
@@ -80,12 +80,12 @@ record HibernateStaleEntity(
     }
 
     /** A collection does not know of a change inside one of its embeddables. */
-    private static void watch(Plural replaced, HibernateValues values) {
+    private static Runnable watch(Plural replaced, HibernateValues values) {
         Object before = values.content(replaced.type(), replaced.value());
-        SpringThread.beforeCommit(() -> {
+        return () -> {
             if (replaced.isChanged() || !before.equals(values.content(replaced.type(), replaced.value()))) {
                 throw HibernateHeldValues.changedAfterReload(replaced.type().getRole());
             }
-        });
+        };
     }
 }

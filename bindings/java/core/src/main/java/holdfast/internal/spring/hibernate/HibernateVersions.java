@@ -4,7 +4,6 @@ package holdfast.internal.spring.hibernate;
 import holdfast.HoldfastException;
 import holdfast.internal.jdbc.SqlErrors;
 import holdfast.internal.spring.hibernate.HibernateEntity.Plural;
-import holdfast.internal.spring.thread.SpringThread;
 import holdfast.internal.values.Refresh;
 import jakarta.persistence.EntityManagerFactory;
 import jakarta.persistence.OptimisticLockException;
@@ -48,8 +47,8 @@ record HibernateVersions(SessionImplementor session, Refresh refresh) {
     }
 
     /**
-     * Forbids the commit. It gives no HF_RETRY, since a repeated method would not repeat its caller's check. The
-     * second-level cache loses the entity, or the next request would read the old values again.
+     * It gives no HF_RETRY, since a repeated method would not repeat its caller's check. The second-level cache loses
+     * the entity, or the next request would read the old values again.
      */
     RuntimeException refuse(HibernateEntity entity) {
         EntityManagerFactory factory = session.getFactory();
@@ -58,23 +57,18 @@ record HibernateVersions(SessionImplementor session, Refresh refresh) {
         String text = entity + " was loaded before the lock, and its row has been changed or deleted since; repeat the "
                 + "whole request, or load the entity under the lock. To accept a new version, name the class in the "
                 + "lock's refresh. After the request's own bulk update or delete, refresh or detach the entity";
-        return forbidCommit(new ObjectOptimisticLockingFailureException(name, entity.id, text, null));
+        return new ObjectOptimisticLockingFailureException(name, entity.id, text, null);
     }
 
     /** For the failure of a lock's own flush, which Spring does not translate. */
     static RuntimeException refuse(OptimisticLockException cause) {
-        return forbidCommit(new ObjectOptimisticLockingFailureException(cause.getMessage(), cause));
+        return new ObjectOptimisticLockingFailureException(cause.getMessage(), cause);
     }
 
     static RuntimeException refuseUnknown(HibernateEntity entity, Plural plural, Throwable cause) {
         String text = "the collection " + plural.type().getRole() + " of " + entity + " differs from the database, and "
                 + "Holdfast cannot tell whether it is stale or filtered, because a native query has loaded it, or this "
                 + "version of Hibernate is unknown; load the collection under the lock";
-        return forbidCommit(HoldfastException.of("HF_ETRANSACTION", text, cause));
-    }
-
-    private static RuntimeException forbidCommit(RuntimeException refusal) {
-        if (SpringThread.canObserveEnd()) SpringThread.forbidCommit(refusal);
-        return refusal;
+        return HoldfastException.of("HF_ETRANSACTION", text, cause);
     }
 }

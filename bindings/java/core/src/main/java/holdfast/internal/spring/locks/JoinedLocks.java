@@ -3,12 +3,15 @@ package holdfast.internal.spring.locks;
 
 import holdfast.HoldfastException;
 import holdfast.internal.base.Deadline;
+import holdfast.internal.guards.ReloadAhead;
+import holdfast.internal.jdbc.Reload;
 import holdfast.internal.jdbc.SqlErrors;
 import holdfast.internal.jdbc.Wrappers;
 import holdfast.internal.locks.GrantState;
 import holdfast.internal.locks.NamedLock;
 import holdfast.internal.locks.StoreClient;
 import holdfast.internal.spring.sessions.Sessions;
+import holdfast.internal.spring.sessions.SessionsReload;
 import holdfast.internal.spring.thread.SpringConnections;
 import holdfast.internal.spring.thread.SpringThread;
 import holdfast.internal.transactions.Locks;
@@ -130,8 +133,11 @@ public final class JoinedLocks implements TransactionSynchronization {
     void guard(GrantState grant, List<Connection> connections, Deadline deadline) {
         boolean isFirst = !guarded.contains(grant);
         if (isFirst && grant.hasOpenGuard) return; // a suspended transaction keeps the next holder waiting
-        connections.forEach(each -> grant.sendGuard(each, deadline));
-        if (isFirst && !connections.isEmpty()) Sessions.refresh(grant.refresh);
+        Reload reload = isFirst && !connections.isEmpty() ? new SessionsReload(grant.refresh) : Reload.NONE;
+        for (Connection each : connections) {
+            new ReloadAhead(each, reload).aroundGuard(grant.stamps(), deadline, () -> grant.sendGuard(each, deadline));
+        }
+        reload.afterLock();
         if (owner == null) connections.forEach(each -> SpringConnections.checkBeforeCommit(each));
         noteGuard(grant, connections);
     }

@@ -6,12 +6,15 @@ import holdfast.internal.base.Deadline;
 import holdfast.internal.base.Libraries;
 import holdfast.internal.counts.Figure;
 import holdfast.internal.counts.Refusals;
+import holdfast.internal.guards.ReloadAhead;
 import holdfast.internal.jdbc.Database;
 import holdfast.internal.jdbc.Framework;
+import holdfast.internal.jdbc.Reload;
 import holdfast.internal.locks.GrantState;
 import holdfast.internal.locks.Hold;
 import holdfast.internal.locks.Holds;
 import holdfast.internal.spring.sessions.Sessions;
+import holdfast.internal.spring.sessions.SessionsReload;
 import holdfast.internal.spring.thread.SpringConnections;
 import holdfast.internal.spring.thread.SpringThread;
 import java.util.ArrayList;
@@ -52,24 +55,39 @@ record OuterLocks(SpringLocks locks, Holds holds) {
             Sessions.refresh(GrantState.refreshOf(grants));
             grants.forEach(SpringUnguarded::checkAtCommit);
         } else if (locks.hasGuards() && OldSnapshot.isPossible()) {
-            Sessions.refresh(GrantState.refreshOf(grants));
-            grants.forEach(this::guardAtCommit);
+            reloadAndGuardLater(grants);
         } else {
             for (GrantState grant : grants)
                 send(grant, () -> locks.sendGuards(List.of(grant), Deadline.in(Database.WAIT)));
         }
     }
 
+    private void reloadAndGuardLater(List<GrantState> grants) {
+        Reload reload = new SessionsReload(GrantState.refreshOf(grants));
+        List<String> stamps =
+                grants.stream().flatMap(grant -> grant.stamps().stream()).toList();
+        List<ReloadAhead> reloads = SpringThread.connections().stream()
+                .map(each -> new ReloadAhead(each, reload))
+                .toList();
+        reloads.forEach(each -> each.beforeLateGuard(stamps));
+        reload.afterLock();
+        grants.forEach(grant -> guardAtCommit(grant, reloads));
+    }
+
     /**
      * An early guard would fix the snapshot before a further lock that the transaction takes first. A late guard is as
      * safe, because it notices each guarded commit since the snapshot. But it would also refuse an inner transaction's.
      */
-    private void guardAtCommit(GrantState grant) {
+    private void guardAtCommit(GrantState grant, List<ReloadAhead> reloads) {
         int guardsAtBegin = grant.guards.get();
         SpringThread.beforeCommit(() -> {
             if (grant.hasOpenGuard) return;
             if (grant.guards.get() != guardsAtBegin) grant.requireHeld();
-            else send(grant, () -> locks.connectionsToGuard().forEach(grant::sendGuard));
+            else
+                send(grant, () -> {
+                    reloads.forEach(each -> each.requireNoHolder(grant.stamps()));
+                    locks.connectionsToGuard().forEach(grant::sendGuard);
+                });
         });
     }
 

@@ -2,6 +2,7 @@
 package holdfast.internal.spring.sessions;
 
 import holdfast.HoldfastException;
+import holdfast.internal.jdbc.Reload;
 import holdfast.internal.spring.hibernate.HibernateEarlier;
 import holdfast.internal.values.Refresh;
 import java.util.List;
@@ -12,14 +13,14 @@ public final class EarlierEntities {
     /** Null before the first attempt. */
     private List<HibernateEarlier> sessions;
 
-    public void beginAttempt(Refresh refresh) {
+    public void beginAttempt(Refresh refresh, Reload reload) {
         if (hadChanges && !Sessions.haveChanges()) {
             String text =
                     "a rollback has discarded the changes that were made to entities before the call, so the work "
                             + "is not repeated; make those changes in the work, or save them in an earlier transaction";
             throw HoldfastException.of("HF_ETRANSACTION", text);
         }
-        Sessions.refresh(refresh);
+        reload.afterLock();
         if (sessions == null) sessions = Sessions.watchEntities(refresh);
         else for (HibernateEarlier each : sessions) each.renew();
     }

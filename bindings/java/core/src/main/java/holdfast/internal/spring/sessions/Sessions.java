@@ -10,6 +10,7 @@ import holdfast.internal.values.Refresh;
 import java.sql.Connection;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Consumer;
 import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
@@ -35,21 +36,21 @@ public final class Sessions {
 
     /** Keeps the sessions from answering with what they have read before the lock. */
     public static void refresh(Refresh refresh) {
-        refresh(refresh, true);
+        new SessionsReload(refresh).afterLock();
     }
 
     /** For the commit of a call of this thread. It is no rival, so Hibernate alone checks the versions. */
     public static void refreshAfterOwnCommit(Refresh refresh) {
-        refresh(refresh, false);
+        refresh(refresh, session -> session.refreshAfterOwnCommit(refresh));
     }
 
-    private static void refresh(Refresh refresh, boolean refusesConflicts) {
+    static void refresh(Refresh refresh, Consumer<HibernateSession> step) {
         if (refresh.isLockOnly() && refresh.classes().isEmpty()) return;
         if (Libraries.HAS_HIBERNATE && !Libraries.HAS_RECENT_HIBERNATE) requireKnown();
         refresh.classes().forEach(Sessions::requireEntity);
         clearQueryCaches();
         if (!Libraries.HAS_RECENT_HIBERNATE) return;
-        HibernateSession.bound().forEach(each -> each.refresh(refresh, refusesConflicts));
+        HibernateSession.bound().forEach(step);
     }
 
     /** Without a session, nothing tells whether some entity implements an interface or is mapped in XML. */

@@ -3,11 +3,11 @@ package holdfast.internal.spring.transactions;
 
 import holdfast.HoldfastException;
 import holdfast.internal.jdbc.Framework;
+import holdfast.internal.jdbc.Reload;
 import holdfast.internal.spring.locks.JoinedLocks;
 import holdfast.internal.spring.sessions.Sessions;
 import holdfast.internal.spring.thread.SpringConnections;
 import holdfast.internal.spring.thread.SpringThread;
-import holdfast.internal.values.Refresh;
 import java.sql.Connection;
 import java.util.List;
 import java.util.function.BooleanSupplier;
@@ -15,7 +15,7 @@ import java.util.function.BooleanSupplier;
 /** Spring's transaction on the calling thread, as the general classes see it. */
 final class CurrentTransaction implements Framework.Managed {
     @Override
-    public void lockIn(BooleanSupplier step, Refresh refresh) {
+    public void lockIn(BooleanSupplier step, Reload reload) {
         if (!SpringThread.canWrite()) {
             String text = "a transaction lock is a write, but this transaction is read-only; remove its readOnly";
             throw HoldfastException.of("HF_ETRANSACTION", text);
@@ -23,7 +23,7 @@ final class CurrentTransaction implements Framework.Managed {
         Sessions.requireKnown();
         try {
             SpringThread.keepingRoutes(() -> {
-                if (step.getAsBoolean()) Sessions.refresh(refresh);
+                if (step.getAsBoolean()) reload.afterLock();
                 else Sessions.clearQueryCaches();
             });
         } catch (HoldfastException.Retry e) {

@@ -6,6 +6,7 @@ import holdfast.internal.base.Causes;
 import holdfast.internal.base.Libraries;
 import holdfast.internal.guards.LockedRows;
 import holdfast.internal.guards.OwnedScope;
+import holdfast.internal.jdbc.Reload;
 import holdfast.internal.jdbc.SqlErrors;
 import holdfast.internal.spring.locks.JoinedLocks;
 import holdfast.internal.spring.locks.SpringRivals;
@@ -83,9 +84,9 @@ public final class ManagerTransaction extends OwnedTransaction {
     }
 
     @Override
-    public void prepare() {
+    public void prepare(Reload reload) {
         JoinedLocks.current().ownBy(locks, connection);
-        entities.beginAttempt(locks.refresh());
+        entities.beginAttempt(locks.refresh(), reload);
         watchRoute.run();
     }
 

@@ -5,8 +5,10 @@ import holdfast.HoldfastException;
 import holdfast.internal.base.Libraries;
 import holdfast.internal.guards.LockedRows;
 import holdfast.internal.jdbc.Framework;
+import holdfast.internal.jdbc.Reload;
 import holdfast.internal.spring.locks.JoinedLocks;
 import holdfast.internal.spring.sessions.Sessions;
+import holdfast.internal.spring.sessions.SessionsReload;
 import holdfast.internal.spring.thread.Routers;
 import holdfast.internal.spring.thread.SpringConnections;
 import holdfast.internal.spring.thread.SpringSeata;
@@ -53,8 +55,8 @@ public final class SpringFramework implements Framework {
     }
 
     @Override
-    public void forgetReads(Refresh refresh) {
-        if (SpringThread.hasTransaction()) Sessions.refresh(refresh);
+    public Reload reload(Refresh refresh) {
+        return SpringThread.hasTransaction() ? new SessionsReload(refresh) : Reload.NONE;
     }
 
     @Override

@@ -1,0 +1,211 @@
+// SPDX-License-Identifier: MIT
+package ledger;
+
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import holdfast.HoldfastException;
+import jakarta.persistence.Entity;
+import jakarta.persistence.Id;
+import jakarta.persistence.PostLoad;
+import java.util.Collections;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CyclicBarrier;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Stream;
+import ledger.Model.Cart;
+import ledger.Model.Deposit;
+import ledger.Model.Purchase;
+import ledger.Model.Wallet;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+
+/** At MySQL's default level, a lock that comes first leaves no snapshot, even if it reloads earlier entities. */
+@EnabledIfEnvironmentVariable(named = "SPRING_DATASOURCE_URL", matches = "jdbc:mariadb:.*")
+class SnapshotsTest extends Scenes {
+    private static final int SEATS = 10;
+
+    private static volatile Runnable afterLoad = () -> {};
+
+    /** It lets a rival commit in the middle of a reload. */
+    @Entity(name = "Buyer")
+    public static class Buyer {
+        @Id long id;
+        int amount;
+
+        @PostLoad
+        void loaded() {
+            afterLoad.run();
+        }
+    }
+
+    @Override
+    String isolation() {
+        return "REPEATABLE_READ";
+    }
+
+    @AfterEach
+    void stopRival() {
+        afterLoad = () -> {};
+    }
+
+    private int readPaid() {
+        return ledger.jdbc.queryForObject("SELECT amount FROM paid WHERE id = ?", Integer.class, id);
+    }
+
+    private void assertNoSnapshot() {
+        rival("UPDATE paid SET amount = amount + 1 WHERE id = #");
+        assertEquals(ledger.amount("paid", id), readPaid());
+    }
+
+    private Buyer newBuyer() {
+        rival("INSERT INTO buyer (id, amount) VALUES (#, 0)");
+        return entities.find(Buyer.class, id);
+    }
+
+    /** Another thread takes the transaction lock, and changes the buyer. */
+    private void letHolderCommit() {
+        Runnable work = () -> ledger.jdbc.update("UPDATE buyer SET amount = amount + 1 WHERE id = ?", id);
+        CompletableFuture.runAsync(() -> ledger.locks.transactionLock("account:" + id, work))
+                .orTimeout(60, TimeUnit.SECONDS)
+                .join();
+    }
+
+    @ParameterizedTest
+    @EachForm
+    void aReloadLeavesNoSnapshot(String form) {
+        for (int round = 1; round <= 2; round++) {
+            int expected = 1 + 1000 * round;
+            ledger.inView(() -> {
+                Deposit deposit = ledger.fetch(Deposit.class, id, "p.amount > 0");
+                entities.find(Cart.class, id).add(1);
+                rivalChanges("deposit");
+                under(form.equals("@Once") || form.equals("once") ? "ONCE" : form, () -> {
+                    assertNoSnapshot();
+                    assertEquals(expected, deposit.amount);
+                });
+            });
+        }
+        assertEquals(3, ledger.amount("cart", id));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"@Once", "once"})
+    void norDoesTheReloadOfAKey(String form) {
+        ledger.inView(() -> {
+            entities.find(Wallet.class, id);
+            under(form, this::assertNoSnapshot);
+        });
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"TRANSACTION_LOCK", "ONCE", "LOCKED", "joined lockIn", "AS_LOCK", "guard"})
+    void aHolderAfterTheReloadCausesAnother(String form) {
+        ledger.inView(() -> {
+            Buyer buyer = newBuyer();
+            afterLoad = () -> {
+                stopRival();
+                letHolderCommit();
+            };
+            under(form, () -> {
+                assertNoSnapshot();
+                assertEquals(1, buyer.amount);
+            });
+        });
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"TRANSACTION_LOCK", "joined lockIn"})
+    void aHotNameIsReloadedUnderItsLock(String form) {
+        ledger.inView(() -> {
+            Buyer buyer = newBuyer();
+            AtomicInteger holders = new AtomicInteger();
+            afterLoad = () -> {
+                if (holders.incrementAndGet() == 2) stopRival();
+                letHolderCommit();
+            };
+            under(form, () -> assertEquals(2, buyer.amount));
+        });
+    }
+
+    @Test
+    void aGuardAtTheCommitNoticesAHolderAfterTheReload() {
+        assertThrows(HoldfastException.Retry.class, () -> ledger.inView(() -> {
+            Buyer buyer = newBuyer();
+            afterLoad = () -> {
+                if (!TransactionSynchronizationManager.isActualTransactionActive()) return;
+                stopRival();
+                letHolderCommit();
+            };
+            under("asLock outside", () -> buyer.amount += 10);
+        }));
+        assertEquals(1, ledger.amount("buyer", id));
+    }
+
+    @Test
+    void aConflictFailsTheWorkButNoReplay() {
+        Runnable request = () -> ledger.inView(() -> {
+            entities.find(Purchase.class, id);
+            rivalChanges("purchase");
+            ledger.locks.once("account:" + id, "order:" + id, () -> ledger.pay(id, 1));
+        });
+        assertRefused(request);
+        ledger.locks.once("account:" + id, "order:" + id, () -> ledger.pay(id, 1));
+        request.run();
+        assertEquals(1, ledger.amount("paid", id));
+    }
+
+    @Test
+    void anUnsavedElementIsSavedUnderTheLock() {
+        ledger.inView(() -> {
+            Wallet wallet = ledger.fetch(Wallet.class, id, "p.amount > 0");
+            wallet.parts.add(wallet.newPart());
+            entities.find(Cart.class, id).add(1);
+            rival("UPDATE wallet SET amount = 5 WHERE id = #");
+            under("TRANSACTION_LOCK", () -> assertEquals(5, wallet.amount));
+        });
+        assertEquals(List.of(132, 2), List.of(ledger.sumOfParts("wallet", id), ledger.amount("cart", id)));
+    }
+
+    /** The sale is right without any lock. The buyer's lock protects only the buyer's count. */
+    private void sell(long buyerId, Locks.Form form, CyclicBarrier start) {
+        ledger.inView(() -> {
+            Wallet buyer = entities.find(Wallet.class, buyerId);
+            assertDoesNotThrow(() -> start.await(60, TimeUnit.SECONDS));
+            form.run(ledger.locks, "account:" + buyerId, () -> {
+                ledger.jdbc.queryForList("SELECT 1 FROM paid WHERE id = ? FOR UPDATE", id);
+                buyer.add(1);
+                String count = "SELECT COUNT(*) FROM part WHERE amount = ?";
+                if (ledger.jdbc.queryForObject(count, Integer.class, -id) >= SEATS) return;
+                ledger.jdbc.update("INSERT INTO part (amount) VALUES (?)", -id);
+            });
+        });
+    }
+
+    @ParameterizedTest
+    @CsvSource({"TRANSACTION_LOCK, 1", "TRANSACTION_LOCK, 2", "LOCKED, 1", "LOCKED, 2"})
+    void aCrowdSellsEachSeatOnce(Locks.Form form, int callersOfName) throws Exception {
+        List<Long> buyers = Stream.generate(ledger::newItems).limit(8 / callersOfName).toList();
+        CyclicBarrier start = new CyclicBarrier(8);
+        AtomicInteger next = new AtomicInteger();
+        Callable<Object> sale = Executors.callable(
+                () -> sell(buyers.get(next.getAndIncrement() % buyers.size()), form, start));
+        try (var pool = Executors.newFixedThreadPool(8)) {
+            for (int round = 0; round < 3; round++) {
+                for (var each : pool.invokeAll(Collections.nCopies(8, sale))) each.get();
+            }
+        }
+        assertEquals(SEATS, ledger.rival.queryForList("SELECT 1 FROM part WHERE amount = ?", -id).size());
+        buyers.forEach(buyer -> assertEquals(1 + 3 * callersOfName, ledger.amount("wallet", buyer)));
+    }
+}
