@@ -12,13 +12,15 @@ import { decodeResult, encodeLoosely } from './result';
 import { checkSignal, refuseAbortedWork } from './signals';
 import { endSilentLater, rowsOf, sweepSometimes } from './sql/chores';
 import { surviveEnd } from './sql/connection';
-import { digestOf, finiteKeep, KEEP_MAX, type Mark } from './sql/mark';
+import { digestIn, digestOf, finiteKeep, KEEP_MAX, type Mark } from './sql/mark';
 import { OnceScope } from './sql/once-scope';
+import { checkRefreshOption, refuseResultCache, type RefreshOption } from './sql/orm';
 import { runPart, undo } from './sql/part';
 import { transactionOf } from './sql/recognise';
 import { hasSqlState, refusesSavepoints } from './sql/refusals';
+import { Reload } from './sql/reload';
 import { Scope } from './sql/scope';
-import { checkRefresh, refuseResultCache, renewObjects, type Session } from './sql/session';
+import type { Session } from './sql/session';
 import { run } from './sql/statements';
 import { meterAtHand } from './transaction/context';
 
@@ -56,17 +58,19 @@ export async function guard(
   transaction: object,
   stamps: string[],
   waiter: Waiter,
-  refresh?: readonly object[],
+  options: RefreshOption,
 ): Promise<void> {
   const session = transactionOf(transaction);
   checkStamps(stamps);
-  checkRefresh(refresh);
-  refuseResultCache(session);
+  checkRefreshOption(options);
+  refuseResultCache(session, options);
+  const [reload, limit] = [new Reload(session, options), new Limit()];
   const stopWatching = watchTakeOvers(session, waiter);
   surviveEnd(session);
   try {
-    await (session.kind === 'driver' ? join(session, stamps) : guardInScope(session, stamps));
-    await renewObjects(session, refresh);
+    const take = () => (session.kind === 'driver' ? join(session, stamps) : guardInScope(session, stamps, limit));
+    await reload.around({ digests: stamps.map(digestIn), limit, take });
+    await reload.finish();
     await sweepSometimes(session, stamps.length);
   } catch (error) {
     if (hasSqlState(error, '45205')) await endSilentLater(session, stamps, waiter);
@@ -77,8 +81,8 @@ export async function guard(
   }
 }
 
-async function guardInScope(session: Session, stamps: string[]): Promise<void> {
-  const scope = new Scope(session, { stamps, limit: new Limit() });
+async function guardInScope(session: Session, stamps: string[], limit: Limit): Promise<void> {
+  const scope = new Scope(session, { stamps, limit });
   await runPart(session, scope, () => scope.close()).catch((error) => {
     if (!refusesSavepoints(error)) throw error;
     return joinOnMysql(session, stamps);
@@ -150,7 +154,7 @@ export async function onceIn(
   inOnce.add(session.identity);
   surviveEnd(session);
   try {
-    await session.flush?.(); // earlier writes must not be rolled back with the work
+    await session.orm?.flush(); // earlier writes must not be rolled back with the work
     return await runOnce(session, terms, work, options);
   } finally {
     inOnce.delete(session.identity);
@@ -185,10 +189,10 @@ async function runOnce(
 async function workAndClose(session: Session, scope: Scope, work: () => unknown, options: Options): Promise<unknown> {
   options.signal?.throwIfAborted();
   const endPermissions = watchPermissions(session);
-  const checkpoint = await session.checkpoint?.();
+  const checkpoint = await session.orm?.checkpoint?.();
   try {
     const value = await work();
-    await session.flush?.();
+    await session.orm?.flush();
     refuseAbortedWork(options.signal);
     const stored = encodeLoosely(value, options.json);
     const result = decodeResult(stored);
@@ -197,7 +201,7 @@ async function workAndClose(session: Session, scope: Scope, work: () => unknown,
     return result;
   } catch (error) {
     await endPermissions(); // undoing the work can free its transaction locks
-    await (checkpoint?.undo ?? session.clear)?.(); // or a later flush would write the work without its mark
+    await (checkpoint?.undo ?? session.orm?.clear)?.(); // or a later flush would write the work without its mark
     throw error;
   } finally {
     checkpoint?.release();

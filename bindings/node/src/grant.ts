@@ -7,7 +7,7 @@ import { listNames } from './names';
 import type { LockOptions } from './options';
 import { errorOf, failure, periodMarkOf, type PeriodMark, type Reply } from './protocol';
 import { onAbort } from './signals';
-import type { RefreshOption } from './sql/session';
+import type { RefreshOption } from './sql/orm';
 import { warnSparingly } from './warning';
 
 const RELEASED_BEFORE = failure('HF_NOT_OWNER', 'the grant was released before');
@@ -35,6 +35,7 @@ export class Grant {
   readonly #agent: Agent;
   readonly #reply: Reply;
   readonly #lease: Lease;
+  readonly #isLockOnly?: boolean;
   /** It is missing until the caller gets the grant. */
   #meter?: Meter;
   #grantedAt = 0;
@@ -50,6 +51,7 @@ export class Grant {
     this.#agent = agent;
     this.#reply = reply;
     this.#lease = lease;
+    this.#isLockOnly = options.lockOnly;
   }
 
   /** @internal Makes the grant the caller's, unless it has ended on its way. Only then does it count. */
@@ -151,9 +153,10 @@ export class Grant {
    *   the wait ends, `HF_ETRANSACTION` if no transaction is open, and `HF_EUNSUPPORTED` for a grant without a stamp,
    *   such as a reader's. Roll back after each of these
    */
-  async guard(transaction: object, { refresh }: RefreshOption = {}): Promise<void> {
+  async guard(transaction: object, { refresh, lockOnly = this.#isLockOnly }: RefreshOption = {}): Promise<void> {
     this.#guarded = false;
-    await guard(transaction, this.stamps, { meter: this.#meter ?? withoutStore, names: this.names }, refresh);
+    const waiter = { meter: this.#meter ?? withoutStore, names: this.names };
+    await guard(transaction, this.stamps, waiter, { refresh, lockOnly });
     this.#guarded = true;
   }
 

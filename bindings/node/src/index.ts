@@ -26,9 +26,11 @@ export type {
   ShutdownOptions,
   StoreOptions,
 } from './options';
+export type { Hooks } from './orm/hooks';
 export { installGuards, pruneGuards, type InstallOptions } from './schema';
+export type { RefreshOption } from './sql/orm';
 export { adapt } from './sql/recognise';
-export type { Dialect, Hooks, RefreshOption } from './sql/session';
+export type { Dialect } from './sql/session';
 export { open, Store } from './store';
 export { transaction } from './transaction';
 export { isInDoubt } from './transaction/doubt';

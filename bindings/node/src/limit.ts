@@ -10,6 +10,7 @@ const AFTER_TAKE_OVER = 1000;
 
 export class Limit {
   #end: number;
+  #default = DEFAULT_WAIT;
 
   constructor(wait: unknown = Infinity) {
     if (typeof wait !== 'number' || !(wait >= 0)) {
@@ -25,7 +26,7 @@ export class Limit {
 
   /** The wait for another transaction, as the routines take it. */
   get inDatabase(): number {
-    return this.#end === Infinity ? DEFAULT_WAIT : Math.min(Math.ceil(this.left), WAIT_MAX);
+    return this.#end === Infinity ? this.#default : Math.min(Math.ceil(this.left), WAIT_MAX);
   }
 
   /** Runs work, whose time is no wait. */
@@ -35,6 +36,16 @@ export class Limit {
       return await work();
     } finally {
       this.#end += monotonicNow() - began;
+    }
+  }
+
+  /** Runs the rest of a wait in the database, so that a call without a limit does not get the default twice. */
+  async continuing<T>(began: number, rest: () => Promise<T>): Promise<T> {
+    this.#default = Math.max(Math.ceil(DEFAULT_WAIT - (monotonicNow() - began)), 0);
+    try {
+      return await rest();
+    } finally {
+      this.#default = DEFAULT_WAIT;
     }
   }
 

@@ -71,6 +71,11 @@ export interface LockOptions {
    * of it. The default is "for pid N", with this program's process id.
    */
   note?: string;
+  /**
+   * A lock in a store is never tied to a transaction, so this only sets the default of the option `lockOnly` of
+   * `Grant.guard()`. `transaction()` takes it as `RefreshOption` describes.
+   */
+  lockOnly?: boolean;
 }
 
 /** The options of `Store.semaphore()`. */

@@ -382,7 +382,7 @@ export class Store {
     const agent = this.#link.runningAgent();
     const hasAge = kind === 'once' && options.every !== undefined;
     const age = hasAge ? Math.floor(monotonicNow() - called) : undefined;
-    const request = { op: kind, names, age, ...options, signal: undefined, unattended: undefined };
+    const request = { op: kind, names, age, ...options, signal: undefined, unattended: undefined, lockOnly: undefined };
     const answer = await waitForLock(agent, request, options, this.#holdingsInTheWay(names, options));
     if (!answer.lease) return answer;
     const grant = new Grant(agent, answer, answer.lease, names, options);
@@ -417,7 +417,8 @@ function agentTooOld(): HoldfastError {
 function checkLockOptions(options: LockOptions): void {
   checkIsOptions(options);
   checkSignal(options);
-  const { unattended = false, lease } = options;
+  const { unattended = false, lockOnly = false, lease } = options;
+  checkFlag('lockOnly', lockOnly);
   if (typeof unattended !== 'boolean' || (unattended && !lease)) {
     throw new HoldfastError('HF_EINVALID', 'the option unattended must be true or false, and it needs a fixed lease');
   }

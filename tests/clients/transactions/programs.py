@@ -19,6 +19,7 @@ CONCERTS, ROUNDS = 3, 3
 SEED = int(os.environ.get("HF_SEED", "1"))
 # The workers that know the word earlier=, by language and library.
 WITH_EARLIER_OBJECTS = {
+    ("node", "mikroorm"),
     ("python", "sqlalchemy"),
 }
 PAUSE = "DO SLEEP(0.003)"

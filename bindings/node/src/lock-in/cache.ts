@@ -1,34 +1,50 @@
 // SPDX-License-Identifier: MIT
 /** Makes an ORM read under a transaction lock, and write while it has the permission. */
-import { renewObjects, type Session } from '../sql/session';
+import { Reload } from '../sql/reload';
+import type { Session } from '../sql/session';
+import type { Terms } from './terms';
 
-/** A call whose work is running. Its `manager` is the caller's object, which has cached nothing before the lock. */
-interface Call {
-  manager: object;
-  digests: ReadonlySet<string>;
-  refresh?: readonly object[];
-}
+/** The calls of each transaction whose work is running on objects that they have renewed. */
+const running = new WeakMap<object, Set<FreshCache>>();
 
-const running = new WeakMap<object, Set<Call>>();
+export class FreshCache {
+  readonly reload: Reload;
+  readonly #calls: Set<FreshCache>;
 
-/** A re-entry does not clear the cache, because the enclosing work still uses the objects that it has loaded. */
-export async function withFreshCache(session: Session, call: Call, work?: () => unknown): Promise<unknown> {
-  if (!session.flush && !call.refresh) return work?.();
-  const calls = running.get(session.identity) ?? new Set<Call>();
-  running.set(session.identity, calls);
-  await (isReentry(call, calls) ? session.flush?.() : renewObjects(session, call.refresh));
-  if (!work) return undefined;
-  calls.add(call);
-  try {
-    const result = await work();
-    await session.flush?.();
-    return result;
-  } finally {
-    calls.delete(call);
+  constructor(
+    private readonly session: Session,
+    /** The caller's object, which has cached nothing before the lock. */
+    private readonly manager: object,
+    private readonly terms: Terms,
+  ) {
+    this.#calls = running.get(session.identity) ?? new Set();
+    if (session.orm) running.set(session.identity, this.#calls);
+    this.reload = new Reload(session, terms);
   }
-}
 
-function isReentry({ manager, digests }: Call, calls: Set<Call>): boolean {
-  const enclosing = [...calls].filter((call) => call.manager === manager);
-  return [...digests].every((digest) => enclosing.some((call) => call.digests.has(digest)));
+  /** Follows the lock. */
+  async run(work?: () => unknown): Promise<unknown> {
+    const { orm } = this.session;
+    if (!orm) return work?.();
+    const { refresh, lockOnly } = this.terms;
+    const isReentry = this.#isReentry(); // the enclosing work still uses the objects that it has loaded
+    await (isReentry ? orm.renewal({ refresh, lockOnly: true }).finish(false) : this.reload.finish());
+    if (lockOnly) return work?.();
+    if (isReentry) await orm.flush();
+    if (!work) return undefined;
+    this.#calls.add(this);
+    try {
+      const result = await work();
+      await orm.flush();
+      return result;
+    } finally {
+      this.#calls.delete(this);
+    }
+  }
+
+  #isReentry(): boolean {
+    const enclosing = [...this.#calls].filter((call) => call.manager === this.manager);
+    const held = new Set(enclosing.flatMap((call) => call.terms.digests));
+    return this.terms.digests.every((digest) => held.has(digest));
+  }
 }

@@ -5,10 +5,12 @@ import { countRefusal } from '../metrics/outcomes';
 import { watchTakeOvers } from '../metrics/take-overs';
 import { listNames } from '../names';
 import { surviveEnd } from '../sql/connection';
+import { refuseResultCache } from '../sql/orm';
 import { transactionOf } from '../sql/recognise';
-import { hasLibraryEnded, refuseResultCache, type Session } from '../sql/session';
+import type { Reload } from '../sql/reload';
+import { hasLibraryEnded, type Session } from '../sql/session';
 import { enclosingOf } from '../transaction/enclosing';
-import { withFreshCache } from './cache';
+import { FreshCache } from './cache';
 import { lockOnMysql } from './mysql';
 import { lockOnPostgresql } from './postgresql';
 import { sweepAfterLock } from './sweep';
@@ -24,7 +26,8 @@ import { Turn } from './turn';
  * ```
  *
  * Read what the locks protect inside the work. MikroORM's earlier entities get the values of their rows before the
- * work, and are flushed after it. If the work fails, its error is thrown, and the rollback is left to the caller.
+ * work, and are flushed after it, unless you pass `lockOnly`. If the work fails, its error is thrown, and the rollback
+ * is left to the caller.
  *
  * The work must neither commit nor roll back, and must await its statements. On MySQL, it must not release a savepoint
  * from before the call, or leave one of its own open.
@@ -73,19 +76,24 @@ export async function lockIn(transaction: object, names: unknown, third?: unknow
   }
   const session = transactionOf(transaction);
   const terms = termsOf(names, work !== undefined, options);
-  refuseResultCache(session);
-  const call = { manager: transaction, digests: new Set(terms.digests), refresh: terms.refresh };
+  refuseResultCache(session, terms);
+  const cache = new FreshCache(session, transaction, terms);
   const overlap = terms.hasWork && enclosingOf(session)?.overlap;
-  const perform = (): Promise<unknown> => withFreshCache(session, call, work as (() => unknown) | undefined);
+  const perform = (): Promise<unknown> => cache.run(work as (() => unknown) | undefined);
   surviveEnd(session);
-  if (!overlap) return lockAround(session, terms, perform);
-  return overlap.call(() => lockAround(session, terms, () => overlap.work(perform)));
+  if (!overlap) return lockAround(session, terms, cache.reload, perform);
+  return overlap.call(() => lockAround(session, terms, cache.reload, () => overlap.work(perform)));
 }
 
-async function lockAround(session: Session, terms: Terms, work: () => Promise<unknown>): Promise<unknown> {
+async function lockAround(
+  session: Session,
+  terms: Terms,
+  reload: Reload,
+  work: () => Promise<unknown>,
+): Promise<unknown> {
   const turn = new Turn(session);
   try {
-    const held = await counted(terms, () => turn.take(() => lock(session, terms)));
+    const held = await counted(terms, () => turn.take(() => lock(session, terms, reload)));
     const result = await turn.work(work).catch(async (error) => {
       await held.giveUp();
       throw error;
@@ -113,11 +121,12 @@ async function counted({ meter, names }: Terms, lock: () => Promise<Held>): Prom
   }
 }
 
-async function lock(session: Session, terms: Terms): Promise<Held> {
+async function lock(session: Session, terms: Terms, reload: Reload): Promise<Held> {
   const stopWatching = watchTakeOvers(session, terms);
   try {
     if (hasLibraryEnded(session)) throw noTransaction();
-    return await (session.dialect === 'mysql' ? lockOnMysql(session, terms) : lockOnPostgresql(session, terms));
+    const take = () => (session.dialect === 'mysql' ? lockOnMysql(session, terms) : lockOnPostgresql(session, terms));
+    return await reload.around({ digests: terms.digests, limit: terms.limit, take, giveUp: (held) => held.giveUp() });
   } catch (error) {
     if (!(error instanceof HoldfastError)) throw error;
     throw new HoldfastError(error.code, `cannot lock ${listNames(terms.names)}: ${error.message}`, {

@@ -2,6 +2,7 @@
 /** A transaction lock on MySQL, as src/transaction/transaction-locks.md describes it. */
 import { hasCode } from '../error';
 import { connectionOf } from '../sql/connection';
+import { digestIn } from '../sql/mark';
 import { seal } from '../sql/part';
 import { codeOf } from '../sql/refusals';
 import type { Session } from '../sql/session';
@@ -24,7 +25,7 @@ const guardedStamps = new WeakMap<object, Map<string, string>>();
 export function noteGuard({ dialect, role, identity }: Session, stamps: string[]): void {
   if (dialect !== 'mysql' || role === 'connection') return;
   const byDigest = guardedStamps.get(identity) ?? new Map<string, string>();
-  for (const stamp of stamps) byDigest.set(stamp.split('-')[1], stamp);
+  for (const stamp of stamps) byDigest.set(digestIn(stamp), stamp);
   guardedStamps.set(identity, byDigest);
 }
 
@@ -36,7 +37,7 @@ export async function lockOnMysql(session: Session, terms: Terms): Promise<Held>
 
 async function lock(session: Session, terms: Terms): Promise<Held> {
   try {
-    if (terms.hasWork || session.flush || lastsUntilEnd(session)) return await permit(session, terms);
+    if (terms.hasWork || session.orm || lastsUntilEnd(session)) return await permit(session, terms);
     await beginWork(session, terms, '-', PERMITS.nothing);
     return WITHOUT_PERMISSION;
   } catch (error) {

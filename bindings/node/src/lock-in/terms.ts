@@ -5,8 +5,8 @@ import { Limit } from '../limit';
 import type { Meter } from '../metrics/meter';
 import { checkNames } from '../names';
 import { digestOf } from '../sql/mark';
+import { checkRefreshOption, type RefreshOption } from '../sql/orm';
 import { findSession } from '../sql/recognise';
-import { checkRefresh, type RefreshOption } from '../sql/session';
 import { meterAtHand } from '../transaction/context';
 import { invalid } from '../transaction/options';
 
@@ -56,15 +56,16 @@ export function termsOf(given: unknown, hasWork: boolean, options: unknown = {})
   return { names, meter: meterAtHand(), digests, hasWork, ...checkOptions(options) };
 }
 
-function checkOptions(options: unknown): Pick<Terms, 'limit' | 'pool' | 'refresh'> {
+function checkOptions(options: unknown): Pick<Terms, 'limit' | 'pool' | keyof RefreshOption> {
   if (Object.prototype.toString.call(options) !== '[object Object]') {
     throw invalid('after the names, lockIn() takes a function and options; pass several names as an array');
   }
-  const { wait, refresh, takeOverThrough: pool, ...others } = options as LockInOptions;
-  if (Object.keys(others).length > 0) throw invalid('lockIn() has only the options wait, refresh and takeOverThrough');
-  checkRefresh(refresh);
+  const { wait, refresh, lockOnly, takeOverThrough: pool, ...others } = options as LockInOptions;
+  if (Object.keys(others).length > 0)
+    throw invalid('lockIn() has only the options wait, refresh, lockOnly and takeOverThrough');
+  checkRefreshOption({ refresh, lockOnly });
   if (pool !== undefined && !isMysqlPool(pool)) throw invalid('takeOverThrough must be a pool of mysql2 or mariadb');
-  return { limit: new Limit(wait), pool, refresh };
+  return { limit: new Limit(wait), pool, refresh, lockOnly };
 }
 
 function isMysqlPool(pool: unknown): boolean {

@@ -27,6 +27,11 @@ export function digestOf(request: string | Uint8Array | undefined): string {
   throw new TypeError('a request must be a string or bytes, such as the body of the HTTP request');
 }
 
+/** The key of the row that a stamp guards. */
+export function digestIn(stamp: string): string {
+  return stamp.split('-')[1];
+}
+
 export function hexOf(text: string): string {
   return Buffer.from(text).toString('hex');
 }

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MIT
 /** Finds out which library an object belongs to. */
 import { HoldfastError } from '../error';
+import { hookedOrm, type Hooks } from '../orm/hooks';
 import { driverSession } from './drivers';
 import { librarySession } from './libraries';
 import { isEntityManager, mikroOrmSession } from './mikro-orm';
-import { isObject, type Dialect, type Hooks, type Session } from './session';
+import { isObject, type Dialect, type Session } from './session';
 
 const adapted = new WeakMap<object, Session>();
 
@@ -39,23 +40,14 @@ export function adapt<T extends object>(
       "adapt() takes a transaction, 'postgresql' or 'mysql', and a function that sends SQL",
     );
   }
-  checkHooks(hooks);
+  const orm = hookedOrm(hooks);
   if (isEntityManager(transaction) && !hooks.clear) {
     const remedy = 'pass its entity manager without adapt()';
     throw new HoldfastError('HF_EINVALID', `MikroORM's identity map could lose updates; ${remedy}`);
   }
-  const clear = () => hooks.clear?.();
-  const flush = () => hooks.flush?.();
   const traits = { kind: 'sender', role: 'connection', timesOut: true } as const;
-  adapted.set(transaction, { ...traits, dialect, identity: transaction, send, clear, flush });
+  adapted.set(transaction, { ...traits, dialect, identity: transaction, send, orm });
   return transaction;
-}
-
-function checkHooks(hooks: unknown): void {
-  const isHook = ([name, hook]: [string, unknown]) =>
-    /^(clear|flush)$/.test(name) && (hook === undefined || typeof hook === 'function');
-  if (hooks && typeof hooks === 'object' && Object.entries(hooks).every(isHook)) return;
-  throw new HoldfastError('HF_EINVALID', 'the hooks of adapt() are an object with the functions clear and flush');
 }
 
 export function findSession(value: unknown): Session | undefined {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 /** What Holdfast needs to know about the object of a database library. */
-import { HoldfastError } from '../error';
+import type { Orm } from './orm';
 
 /** The kind of server. MariaDB counts as `mysql`. */
 export type Dialect = 'postgresql' | 'mysql';
@@ -11,35 +11,10 @@ export type Dialect = 'postgresql' | 'mysql';
  */
 export type Role = 'pool' | 'connection' | 'transaction' | 'savepoint';
 
-/** What Holdfast needs of an ORM that caches objects or delays its writes. Each may return a promise. */
-export interface Hooks {
-  /** Forgets all cached objects. Holdfast calls it after the guard, so that the work reads current rows. */
-  clear?(): unknown;
-  /** Sends all pending writes. Holdfast calls it after the work, before it stores the result. */
-  flush?(): unknown;
-}
-
-/** The option of the calls that lock or guard. */
-export interface RefreshOption {
-  /**
-   * With MikroORM, the entities, or their classes, that may have a new version. After a lock, each earlier entity has
-   * the values of its row. A new version of a row that is not named here fails the call with `HF_ETRANSACTION`.
-   */
-  refresh?: readonly object[];
-}
-
 /** Runs `body` in a new transaction. It rolls back if `body` rejects. */
 export type Transact = (body: (transaction: unknown) => Promise<unknown>) => unknown;
 
-/** The state of an ORM's objects before the work. */
-export interface Checkpoint {
-  /** Gives the objects that state back, after a rollback. */
-  undo: () => void;
-  /** It must be called at the end, whether or not the work has failed. */
-  release: () => void;
-}
-
-export interface Session extends Hooks {
+export interface Session {
   /** A `driver` is pg, mysql2 or mariadb. A `sender` comes from `adapt()`. Any other that we know is a `library`. */
   readonly kind: 'driver' | 'library' | 'sender';
   readonly dialect: Dialect;
@@ -59,9 +34,7 @@ export interface Session extends Hooks {
   readonly usesPostgresJs?: boolean;
   /** Names the option, if one makes the library answer all queries from a cache. */
   readonly resultCache?: string;
-  /** In place of `clear`: gives the ORM's objects the values of their rows, and sends its pending writes. */
-  renew?(refresh: readonly object[]): Promise<void>;
-  checkpoint?(): Promise<Checkpoint>;
+  readonly orm?: Orm;
   /** Sends SQL without parameters, and returns a promise of the library's own form of the response. */
   send(sql: string): unknown;
   /** Whether no transaction is open, as far as the client knows. It is missing or undefined if the client does not. */
@@ -72,28 +45,6 @@ export interface Session extends Hooks {
 
 export function hasLibraryEnded(session: Session): boolean {
   return session.kind === 'library' && session.isIdle?.() === true;
-}
-
-export function checkRefresh(refresh: unknown): void {
-  if (refresh === undefined || (Array.isArray(refresh) && refresh.every(isObject))) return;
-  throw new HoldfastError('HF_EINVALID', 'refresh must be an array of entities or of their classes');
-}
-
-/** Makes an ORM read what the last holder has written. */
-export async function renewObjects(session: Session, refresh: readonly object[] = []): Promise<void> {
-  if (session.renew) return session.renew(refresh);
-  if (refresh.length > 0) throw new HoldfastError('HF_EINVALID', 'the option refresh needs MikroORM');
-  await session.flush?.(); // the clear would drop pending writes
-  await session.clear?.();
-}
-
-export function refuseResultCache({ resultCache }: Session): void {
-  if (!resultCache) return;
-  throw new HoldfastError(
-    'HF_ETRANSACTION',
-    `${resultCache} can answer a read under a lock with an old row, so an update could be lost; turn it off and ` +
-      'give single queries the option cache, or lock through a second instance of the library without it',
-  );
 }
 
 export function isObject(value: unknown): value is Record<PropertyKey, unknown> {

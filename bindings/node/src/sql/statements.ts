@@ -5,6 +5,7 @@ import { types } from 'node:util';
 import { HoldfastError } from '../error';
 import { refusesSavepoints, translateRefusal } from './refusals';
 import { hasMethod, isObject, type Session } from './session';
+import { countStatement } from './tally';
 
 /** On MySQL, a plain ROLLBACK closes a connection whose permission asks for that. */
 export const END_TRANSACTION = 'ROLLBACK AND NO CHAIN NO RELEASE';
@@ -13,6 +14,7 @@ const RESPONSE_DEPTH = 5;
 
 /** Returns the library's response. A refusal of the server becomes a `HoldfastError`. */
 export async function run(session: Session, sql: string): Promise<unknown> {
+  countStatement(session.identity);
   try {
     return await promised(session.send(sql));
   } catch (error) {
@@ -48,14 +50,19 @@ export function newNonce(): string {
 
 /** Returns what follows `hf1:NONCE:`. It searches the response, whose shape depends on library and options. */
 export function findAnswer(response: unknown, nonce: string): string | undefined {
+  return findAnswers(response, nonce).at(0);
+}
+
+/** The same for a response with several rows. */
+export function findAnswers(response: unknown, nonce: string): string[] {
   const prefix = `hf1:${nonce}:`;
   let level = [response];
   for (let depth = 0; depth <= RESPONSE_DEPTH; depth++) {
-    const answer = level.map(textOf).find((text) => text?.startsWith(prefix));
-    if (answer) return answer.slice(prefix.length);
+    const answers = level.map(textOf).flatMap((text) => (text?.startsWith(prefix) ? text.slice(prefix.length) : []));
+    if (answers.length > 0) return answers;
     level = level.flatMap(membersOf);
   }
-  return undefined;
+  return [];
 }
 
 function textOf(value: unknown): string | undefined {

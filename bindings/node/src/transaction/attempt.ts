@@ -6,10 +6,13 @@ import { DEFAULT_WAIT } from '../limit';
 import { serveOverdue } from '../lock-in/look';
 import { noteTakeOver, watchTakeOvers, type Waiter } from '../metrics/take-overs';
 import { surviveEnd } from '../sql/connection';
+import { digestIn } from '../sql/mark';
+import { refuseResultCache, type Checkpoint, type RefreshOption } from '../sql/orm';
 import { transactionOf } from '../sql/recognise';
 import { codeOf, findServerError, messageOf, translateConflict, translateRefusal } from '../sql/refusals';
+import { Reload } from '../sql/reload';
 import { nested, type Terms } from '../sql/scope';
-import { refuseResultCache, type Checkpoint, type Session } from '../sql/session';
+import type { Session } from '../sql/session';
 import { mayAutocommit } from '../sql/statements';
 import { within } from '../timers';
 import type { Transactor } from './begin';
@@ -46,7 +49,14 @@ export interface Outcome {
   isRepeat?: boolean;
 }
 
-export type Work = (transaction: unknown, session: Session) => Promise<Outcome>;
+/** The transaction that has been opened for the work. */
+export interface Opened {
+  transaction: unknown;
+  session: Session;
+  reload: Reload;
+}
+
+export type Work = (opened: Opened) => Promise<Outcome>;
 
 export class Attempt {
   /** Until the work begins, a transaction that has failed can begin again. */
@@ -56,6 +66,7 @@ export class Attempt {
   readonly #terms: Terms;
   readonly #work: Work;
   readonly #waiter: Waiter;
+  readonly #options: RefreshOption;
   /** `begin` must return this very object, which proves that it has not swallowed the failure of the commit. */
   readonly #receipt = Object.freeze({});
   readonly #afterEnd: Enclosing['afterEnd'] = [];
@@ -75,11 +86,12 @@ export class Attempt {
   /** An error of the body that says more than whatever `begin` has made of it. */
   #failure?: { error: unknown };
 
-  constructor(transactor: Transactor, terms: Terms, work: Work, waiter: Waiter) {
+  constructor(transactor: Transactor, terms: Terms, work: Work, waiter: Waiter, options: RefreshOption) {
     this.#transactor = transactor;
     this.#terms = terms;
     this.#work = work;
     this.#waiter = waiter;
+    this.#options = options;
   }
 
   /** Returns only after a commit. It does not end while the work runs, so that the locks outlast the work. */
@@ -170,8 +182,9 @@ export class Attempt {
       await serveOverdue(session.origin ?? this.#transactor.transact, session);
       this.#scope = this.#newScope(session);
       this.#openedAt = Date.now();
-      const stored = await this.#open(session, this.#scope);
-      return stored ? { stored, isRepeat: true } : await this.#workAndClose(transaction, session, this.#scope);
+      const opened = { transaction, session, reload: new Reload(session, this.#options) };
+      const stored = await this.#open(opened, this.#scope);
+      return stored ? { stored, isRepeat: true } : await this.#workAndClose(opened, this.#scope);
     } catch (error) {
       if (error instanceof HoldfastError && this.#stage !== 'over') this.#failure ??= { error };
       await this.#abandon(error);
@@ -194,10 +207,12 @@ export class Attempt {
   }
 
   /** PostgreSQL reports a take-over in a warning, and MySQL in the error that asks for a new transaction. */
-  async #open(session: Session, scope: OuterScope): Promise<Buffer | undefined> {
+  async #open({ session, reload }: Opened, scope: OuterScope): Promise<Buffer | undefined> {
     const stopWatching = watchTakeOvers(session, this.#waiter);
     try {
-      return await scope.open();
+      const { stamps, limit } = this.#terms;
+      const [take, giveUp] = [() => scope.open(), () => scope.abandon(false)];
+      return await reload.around({ digests: stamps.map(digestIn), limit, take, giveUp });
     } catch (error) {
       const hasTakenOver = session.dialect === 'mysql' && noteTakeOver(this.#waiter, messageOf(error));
       if (hasTakenOver) this.#terms.limit.allowForTakeOver();
@@ -212,7 +227,7 @@ export class Attempt {
     if (this.#stage === 'calling') throw nested('begin has called its function without beginning a transaction');
     this.#session = transactionOf(transaction);
     if (this.#session.role === 'savepoint') throw nested('begin has set a savepoint in an open transaction');
-    if (this.#terms.stamps.length > 0) refuseResultCache(this.#session);
+    if (this.#terms.stamps.length > 0) refuseResultCache(this.#session, this.#options);
     if (!this.#transactor.isOwn) surviveEnd(this.#session);
     return this.#session;
   }
@@ -222,13 +237,13 @@ export class Attempt {
     return new PostgresqlScope(session, this.#terms, this.#began, this.#pipeline);
   }
 
-  async #workAndClose(transaction: unknown, session: Session, scope: OuterScope): Promise<Outcome> {
-    this.#checkpoint = await session.checkpoint?.();
+  async #workAndClose(opened: Opened, scope: OuterScope): Promise<Outcome> {
+    this.#checkpoint = await opened.session.orm?.checkpoint?.();
     this.#checkNotOver();
     this.hasWorkBegun = true;
     let outcome: Outcome;
     try {
-      outcome = await this.#runWork(transaction, session);
+      outcome = await this.#runWork(opened);
     } catch (error) {
       this.#checkNotOver();
       this.#failure = { error: translateConflict(error) };
@@ -240,14 +255,14 @@ export class Attempt {
     return outcome;
   }
 
-  #runWork(transaction: unknown, session: Session): Promise<Outcome> {
+  #runWork(opened: Opened): Promise<Outcome> {
     const outer = {
       transactor: this.#transactor,
       permissions: [],
       afterEnd: this.#afterEnd,
       overlap: this.#overlap,
     };
-    return enclose(session, outer, () => this.#work(transaction, session));
+    return enclose(opened.session, outer, () => this.#work(opened));
   }
 
   /** Once `begin` has ended, its connection may serve another caller. */

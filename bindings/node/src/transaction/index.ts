@@ -10,9 +10,8 @@ import type { PeriodMark } from '../protocol';
 import { decodeResult, encodeAsJson, encodeExactly, RESULT_MAX } from '../result';
 import { digestOf, finiteKeep, STORE_KEEP_MAX } from '../sql/mark';
 import { nested, type Terms } from '../sql/scope';
-import { renewObjects, type Session } from '../sql/session';
 import { sleep } from '../timers';
-import { Attempt, type Outcome, type Work } from './attempt';
+import { Attempt, type Outcome, type Opened, type Work } from './attempt';
 import { transactorOf, type Transactor } from './begin';
 import { enclosingWork } from './context';
 import { keepingAlive } from './keep-alive';
@@ -128,9 +127,7 @@ async function withLocks(call: Call): Promise<Outcome> {
     const done = await (acquired && keepingAlive(call.transactor.connection, acquired));
     if (done) return await confirm(call, done);
     const terms = termsOf(call, locks.stamps, locks.periodMark);
-    outcome = await withReopenings(call, terms, (tx, session) =>
-      call.limit.excluding(() => perform(call, locks, tx, session)),
-    );
+    outcome = await withReopenings(call, terms, (opened) => call.limit.excluding(() => perform(call, locks, opened)));
     return outcome;
   } finally {
     call.tally.hasLostLock = !outcome && locks.isAnyLost;
@@ -161,7 +158,7 @@ function doneElsewhere({ key = '' }: TransactionOptions): HoldfastError {
 async function withReopenings(call: Call, terms: Terms, work: Work): Promise<Outcome> {
   const waiter = { meter: call.tally.meter, names: call.names.length > 0 ? call.names : [call.options.key as string] };
   for (let reopenings = 0; ; reopenings++) {
-    const attempt = new Attempt(call.transactor, terms, work, waiter);
+    const attempt = new Attempt(call.transactor, terms, work, waiter, call.options);
     try {
       return await attempt.run();
     } catch (error) {
@@ -181,12 +178,12 @@ function termsOf({ options, limit }: Call, stamps: string[], periodMark: PeriodM
   return { stamps, limit, mark };
 }
 
-async function perform({ work, options, tally }: Call, locks: Locks, tx: unknown, session: Session): Promise<Outcome> {
+async function perform({ work, options, tally }: Call, locks: Locks, opened: Opened): Promise<Outcome> {
   const state = { isRunning: true, meter: tally.meter };
   const workWithHooks = async (context: TransactionContext) => {
-    await renewObjects(session, options.refresh);
-    const value = await work(tx, context);
-    await session.flush?.(); // it may give the result its generated ids
+    await opened.reload.finish();
+    const value = await work(opened.transaction, context);
+    await opened.session.orm?.flush(); // it may give the result its generated ids
     return value;
   };
   try {

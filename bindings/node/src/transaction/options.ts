@@ -6,7 +6,7 @@ import { HoldfastError } from '../error';
 import { checkKey, checkText } from '../names';
 import { checkSignal } from '../signals';
 import { finiteKeep, KEEP_MAX } from '../sql/mark';
-import { checkRefresh } from '../sql/session';
+import { checkRefreshOption } from '../sql/orm';
 import type { TransactionOptions } from './types';
 
 const KEEP_MIN = 100;
@@ -23,6 +23,7 @@ const NEEDS: Record<keyof Options, 'nothing' | 'a key' | 'a lock' | 'a store and
   wait: 'nothing',
   retries: 'nothing',
   refresh: 'nothing',
+  lockOnly: 'nothing',
   signal: 'nothing',
   request: 'a key',
   keep: 'a key',
@@ -48,7 +49,7 @@ export function checkOptions(options: Options, names: string[], hasStore: boolea
   checkSignal(options);
   checkThatAllApply(options, names, hasStore);
   checkMark(options);
-  checkRefresh(options.refresh);
+  checkRefreshOption(options);
   checkJsonOption(options.json);
   const { retries = 0 } = options;
   if (!Number.isSafeInteger(retries) || retries < 0) throw invalid('retries must be a whole number, from 0');

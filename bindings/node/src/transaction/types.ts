@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 /** The public types of `transaction()`. */
 import type { LockOptions } from '../options';
-import type { RefreshOption } from '../sql/session';
+import type { RefreshOption } from '../sql/orm';
 
 declare const transactionType: unique symbol;
 

@@ -9,6 +9,7 @@ interface Call {
   options: holdfast.TransactionOptions;
   result?: string;
   peek?: string;
+  earlier?: string;
   late?: string;
   isInside: boolean;
   hasSpare?: boolean;
@@ -33,7 +34,7 @@ function parse(words: string[]): Call {
     if (name === 'name') call.names.push(text);
     else if (name === 'key' || name === 'request' || name === 'every') call.options[name] = text;
     else if (name === 'wait' || name === 'keep' || name === 'lease' || name === 'retries') call.options[name] = +text;
-    else if (name === 'result' || name === 'peek' || name === 'late') call[name] = text;
+    else if (name === 'result' || name === 'peek' || name === 'earlier' || name === 'late') call[name] = text;
     else if (name === 'inside') call.isInside = true;
     else if (name === 'spare') call.hasSpare = true;
     else call.steps.push([name, text]);
@@ -165,7 +166,11 @@ console.log('ready');
 for await (const line of input) {
   const [command, ...words] = line.split('\t');
   try {
-    const run = () => commands[command](parse(words));
+    const call = parse(words);
+    const run = async () => {
+      if (call.earlier) await library.peek(call.earlier);
+      return commands[command](call);
+    };
     console.log(`ok ${(await (library.inRequest?.(run) ?? run())) ?? ''}`);
   } catch (error) {
     console.log(describe(error));

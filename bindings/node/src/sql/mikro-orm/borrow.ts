@@ -5,6 +5,7 @@
  */
 import { HoldfastError } from '../../error';
 import * as entities from './entities';
+import { TemporarySetting } from './settings';
 import type { Data, EntityManager, UnitOfWork } from './types';
 
 const UNFILTERED = 'MikroORM has not applied a global filter to init(); use a RequestContext, or MikroORM 6 or 7';
@@ -48,33 +49,51 @@ function setLoan(entity: Data, loan: Loan): void {
   entities.manage(loan.borrowers.at(-1) ?? loan.owner.getUnitOfWork(false), entity);
 }
 
-/** The entity manager of a RequestContext cannot be asked, because it passes each query on to the transaction. */
-export async function ownersIn(em: EntityManager): Promise<Owners> {
-  const request = em.config.get('context')(em.name);
-  const ofRequest = new Set(request?.getUnitOfWork(false).getIdentityMap());
-  const owners: Owners = new Map();
-  for (const entity of [...em.getUnitOfWork().getIdentityMap()]) {
-    if (!entities.isManaged(entity) || !entities.isStored(em, entity)) continue;
-    const known = ownerOf(entity) ?? (ofRequest.has(entity) ? request : undefined);
-    owners.set(entity, known ?? (await askForOwner(em, entity)));
-  }
-  return owners;
+export function ownersIn(em: EntityManager): Promise<Owners> {
+  const isOwned = (entity: Data) => entities.isManaged(entity) && entities.isStored(em, entity);
+  return ownersOf(em, [...em.getUnitOfWork().getIdentityMap()].filter(isOwned));
 }
 
-/** This filter is off unless a query names it. That query then never continues, so it sends nothing. */
+/** The entity manager of a RequestContext cannot be asked, because it passes each query on to the transaction. */
+export async function ownersOf(em: EntityManager, owned: Data[]): Promise<Owners> {
+  const owners: Owners = new Map();
+  if (owned.length === 0) return owners;
+  const request = em.config.get('context')(em.name);
+  const ofRequest = new Set(request?.getUnitOfWork(false).getIdentityMap());
+  const unknown: Data[] = [];
+  for (const entity of owned) {
+    const owner = ownerOf(entity) ?? (ofRequest.has(entity) ? request : undefined);
+    if (owner) owners.set(entity, owner);
+    else unknown.push(entity);
+  }
+  if (unknown.length === 0) return owners;
+  return ASKING.during(em.config, async () => {
+    for (const entity of unknown) owners.set(entity, await askForOwner(entity));
+    return owners;
+  });
+}
+
+/** This filter is off unless a query names it. It then stops that query, which so sends nothing. */
 const OWNER_FILTER = {
   default: false,
-  cond: (args: { tell(em: EntityManager): void }, _type: string, em: EntityManager) =>
-    new Promise<never>(() => args.tell(em)),
+  cond: (_arguments: object, _type: string, em: EntityManager) => Promise.reject(new Answer(em)),
 };
 
+/** It comes first, because the program's own filters may fail for want of arguments. */
+const ASKING = new TemporarySetting('filters', (own) => ({ holdfastOwner: OWNER_FILTER, ...own }));
+
+/** It is no `Error`, whose stack trace would cost more than the question. */
+class Answer {
+  constructor(readonly owner: EntityManager) {}
+}
+
 /** MikroORM tells an entity's owner only to the filters of a query that the entity starts. */
-async function askForOwner(em: EntityManager, entity: Data): Promise<EntityManager> {
-  const filters = em.config.get('filters');
-  // It comes first, because the program's own filters may fail for want of arguments.
-  if (!filters.holdfastOwner) em.config.set('filters', { holdfastOwner: OWNER_FILTER, ...filters });
-  const { promise, resolve: tell, reject } = Promise.withResolvers<EntityManager>();
-  const options = { filters: { holdfastOwner: { tell } }, flushMode: 'commit', disableIdentityMap: false };
-  entities.reload(entity, options).then(() => reject(new HoldfastError('HF_EUNSUPPORTED', UNFILTERED)), reject);
-  return promise;
+async function askForOwner(entity: Data): Promise<EntityManager> {
+  try {
+    await entities.reload(entity, { filters: { holdfastOwner: {} }, flushMode: 'commit', disableIdentityMap: false });
+  } catch (answer) {
+    if (answer instanceof Answer) return answer.owner;
+    throw answer;
+  }
+  throw new HoldfastError('HF_EUNSUPPORTED', UNFILTERED);
 }

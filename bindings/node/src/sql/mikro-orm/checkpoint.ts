@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MIT
 /** Takes the changes of failed work out of MikroORM's entities. A rollback leaves them there. */
-import type { Checkpoint } from '../session';
+import type { Checkpoint } from '../orm';
 import { borrow, ownerOf, ownersIn } from './borrow';
 import * as entities from './entities';
+import { revive } from './gone';
 import { Journal } from './journal';
 import { foreseeLosses } from './losses';
 import { undosOf } from './state';
@@ -33,6 +34,7 @@ export async function remember(em: EntityManager): Promise<Undo> {
   const undos = all.flatMap((entity) => undosOf(em, entity, seen));
   return () => {
     reportLosses();
+    for (const entity of stored) revive(entity);
     const present = new Set([...unit.getIdentityMap(), ...unit.getPersistStack()]); // unless the program has cleared
     // An entity that the work has deleted is no longer managed, and only a merge that cascades takes it back.
     const deleted = stored.filter((entity) => !entities.isManaged(entity));

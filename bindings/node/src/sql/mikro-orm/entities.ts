@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 /** Reads and sets the parts of MikroORM's entities. */
 import { hasMethod } from '../session';
+import { conflict } from './conflict';
 import type { Collection, Data, EntityManager, Meta, Property, Subscriber, UnitOfWork, Wrapper } from './types';
 
 /** What MikroORM's wrap() returns. This package cannot import that function. */
@@ -8,8 +9,22 @@ function wrap(entity: Data): Wrapper {
   return entity.__helper as Wrapper;
 }
 
+const fromDefaultSchema = new WeakSet<Data>();
+
 export function schemaOf(entity: Data): string | undefined {
-  return wrap(entity).getSchema();
+  return fromDefaultSchema.has(entity) ? undefined : wrap(entity).getSchema();
+}
+
+/** A flush gives a loaded entity without a schema that of its entity manager, although its row is elsewhere. */
+export function pinSchema(entity: Data): string | undefined {
+  if (schemaOf(entity) === undefined) fromDefaultSchema.add(entity);
+  return schemaOf(entity);
+}
+
+/** A query without a schema takes that of its entity manager, which the program may have chosen since the load. */
+export function schemaToLoad(em: EntityManager, entity: Data): string | undefined {
+  if (schemaOf(entity) !== undefined || em.schema === undefined) return schemaOf(entity);
+  throw conflict(metaOf(em, entity), `it is not from the entity manager's schema ${em.schema}`);
 }
 
 export function metaOf(em: EntityManager, entity: Data): Meta {
@@ -64,7 +79,8 @@ export function isLoaded(em: EntityManager, entity: Data): boolean {
 
 export async function load(em: EntityManager, entity: Data): Promise<void> {
   if (isLoaded(em, entity)) return;
-  await em.findOne(entity.constructor.name, entity, { schema: schemaOf(entity), flushMode: 'commit', cache: false });
+  const how = { schema: schemaToLoad(em, entity), flushMode: 'commit', cache: false };
+  await em.findOne(entity.constructor.name, entity, how);
 }
 
 /** The keys in which the entity differs from its snapshot. A comparison misses a relative that has no key yet. */
@@ -72,6 +88,18 @@ export function unsavedOf(em: EntityManager, entity: Data): string[] {
   const isNew = (target?: Data) => target && !isStored(em, target);
   const relations = metaOf(em, entity).props.filter((each) => isToOne(each) && isNew(targetOf(entity[each.name])));
   return [...differing(em, entity, em.getComparator().prepareEntity(entity)), ...relations.map(({ name }) => name)];
+}
+
+/** Whether the next flush would write something of this entity. */
+export function isUnsaved(em: EntityManager, entity: Data): boolean {
+  const unit = em.getUnitOfWork();
+  if (!isStored(em, entity) || unit.getRemoveStack().has(entity) || unit.getOrphanRemoveStack().has(entity))
+    return true;
+  return (hasRow(em, entity) && unsavedOf(em, entity).length > 0) || dirtyCollectionsOf(em, entity).length > 0;
+}
+
+export function hasUnsavedChanges(em: EntityManager): boolean {
+  return withNewRelatives(em).some((entity) => isUnsaved(em, entity));
 }
 
 export function differing(em: EntityManager, entity: Data, values: Data): string[] {
@@ -119,7 +147,7 @@ export function dirtyCollectionsOf(em: EntityManager, entity: Data): Property[] 
   return metaOf(em, entity).relations.filter(isToMany).filter(isDirty);
 }
 
-function relativesOf(em: EntityManager, entity: Data): Data[] {
+export function relativesOf(em: EntityManager, entity: Data): Data[] {
   return metaOf(em, entity).relations.flatMap<Data>((property) =>
     isToMany(property) ? elementsOf(entity, property.name) : (targetOf(entity[property.name]) ?? []),
   );

@@ -3,7 +3,7 @@
 import { librarySession } from '../libraries';
 import { hasMethod, isObject, type Session } from '../session';
 import { checkpoint } from './checkpoint';
-import { renew } from './renew';
+import { EntityRenewal } from './renew';
 import { flush, leaveToCaller } from './rollback';
 import type { EntityManager } from './types';
 
@@ -23,16 +23,19 @@ export function mikroOrmSession(em: object): Session | undefined {
   const builder = transaction ?? connection.getKnex?.() ?? connection.getClient?.();
   const session = builder && librarySession(builder);
   if (!session || !transaction) return session;
+  const role = 'savepointName' in transaction ? 'savepoint' : session.role;
   return {
     ...session,
-    role: 'savepointName' in transaction ? 'savepoint' : session.role,
+    role,
     resultCache: em.config.get('resultCache').global ? "MikroORM's resultCache.global" : undefined,
     transactAnew: (body) => connection.transactional(body),
-    renew: (refresh) => renew(em, refresh),
-    checkpoint() {
-      leaveToCaller(em);
-      return checkpoint(em);
+    orm: {
+      renewal: (options) => new EntityRenewal(em, role, options),
+      checkpoint() {
+        leaveToCaller(em);
+        return checkpoint(em);
+      },
+      flush: () => flush(em),
     },
-    flush: () => flush(em),
   };
 }

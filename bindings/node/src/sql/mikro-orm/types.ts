@@ -7,15 +7,24 @@ export type Data = Record<string, unknown>;
 
 export type Undo = () => void;
 
+/** The options that Holdfast changes for a moment. Early versions of MikroORM 6 lack `onQuery`. */
+export interface Settings {
+  filters: Data;
+  onQuery?: (sql: string, parameters: unknown[]) => string;
+}
+
+export interface Config {
+  get(key: 'context'): (name: string) => EntityManager | undefined;
+  get(key: 'resultCache'): { global?: unknown };
+  get<Key extends keyof Settings>(key: Key): Settings[Key];
+  set<Key extends keyof Settings>(key: Key, value: Settings[Key]): void;
+  getHydrator(metadata: unknown): { hydrate(entity: Data, meta: Meta, data: Data, ...more: unknown[]): void };
+}
+
 export interface EntityManager {
   name: string;
-  config: {
-    get(key: 'context'): (name: string) => EntityManager | undefined;
-    get(key: 'resultCache'): { global?: unknown };
-    get(key: 'filters'): Data;
-    set(key: 'filters', filters: Data): void;
-    getHydrator(metadata: unknown): { hydrate(entity: Data, meta: Meta, data: Data, ...more: unknown[]): void };
-  };
+  schema: string | undefined;
+  config: Config;
   getTransactionContext(): object | undefined;
   getConnection(type: 'write'): Connection;
   getComparator(): { prepareEntity(entity: Data): Data; diffEntities(name: string, from: Data, to: Data): Data };
@@ -26,6 +35,7 @@ export interface EntityManager {
   getUnitOfWork(useContext?: boolean): UnitOfWork;
   fork(options: { keepTransactionContext?: boolean; useContext?: boolean }): EntityManager;
   count(name: string, where: Data[], options: object): Promise<number>;
+  find(name: string, where: Data[], options: object): Promise<Data[]>;
   findOne(name: string, where: Data, options: object): Promise<Data | null>;
   populate(entities: Data[], names: string[], options: object): Promise<unknown>;
   flush(): Promise<void>;
@@ -33,6 +43,7 @@ export interface EntityManager {
 
 export interface Subscriber {
   beforeFlush?(event: { em: EntityManager; uow: UnitOfWork }): void;
+  onFlush?(event: { em: EntityManager; uow: UnitOfWork }): void;
   afterFlush?(event: { em: EntityManager }): void;
   afterTransactionRollback?(event: { em: EntityManager; transaction: object }): void;
 }
@@ -48,6 +59,8 @@ export interface UnitOfWork {
   getIdentityMap(): Iterable<Data>;
   getOriginalEntityData(entity: Data): Data | undefined;
   tryGetById(name: string, entity: Data, schema?: string): Data | null | undefined;
+  getChangeSets(): { entity: Data }[];
+  getCollectionUpdates(): { owner: Data }[];
   getPersistStack(): Iterable<Data>;
   getRemoveStack(): Set<Data>;
   getOrphanRemoveStack(): Set<Data>;
@@ -85,6 +98,9 @@ export interface Property {
   inversedBy?: string;
   columnTypes?: string[];
   orderBy?: unknown;
+  nullable?: boolean;
+  defaultRaw?: string;
+  persist?: boolean;
   lazy?: boolean;
   formula?: unknown;
   getter?: boolean;

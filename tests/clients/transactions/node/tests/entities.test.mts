@@ -472,29 +472,24 @@ for (const target of process.env.HF_QUICK ? targets.slice(0, 1) : targets) {
         await refused(call(em, never), 'HF_ETRANSACTION', /Wallet.*have a new balance/);
       });
 
-      test('a deleted row is a conflict', async () => {
-        const { em, id } = await earlierWallet();
-        await newRequest().nativeDelete(Wallet, id);
-        await refused(call(em, never), 'HF_ETRANSACTION', /Wallet.*row is gone/);
-      });
-
-      test("a rival's soft delete is a conflict, and the program's own is none", async () => {
+      test("a rival's soft delete hides an entity, and the program's own does not", async () => {
         const [own, other] = [await earlierWallet(), await earlierWallet()];
         for (const { em } of [own, other]) showOnly(em, Wallet, { balance: { $gt: 0 } });
         await call(own.em, () => (own.wallet.balance = 0));
         await call(own.em, () => {});
         await other.set('balance = 0');
-        await refused(call(other.em, never), 'HF_ETRANSACTION', /Wallet.*a filter now hides it/);
+        assert.equal(await call(other.em, (tx) => tx.findOne(Wallet, other.id)), null);
+        assert.throws(() => other.wallet.balance, /Wallet.*a filter now hides it/);
       });
 
-      test('a new version is a conflict, unless refresh names the entity or its class', async () => {
+      test('a new version fails a write, unless refresh names the entity or its class', async () => {
         const [em, key] = [newRequest(), { region: 'north', id: newName() }];
         const bill = em.create(Bill, { ...key, amount: 100 });
         await call(em, () => bill.amount++).then(() => em.flush());
         await call(em, () => bill.amount++);
         for (const named of [bill, Bill]) {
           await query(target, `UPDATE bill SET amount = 70, version = version + 1 WHERE id = '${key.id}'`);
-          await refused(call(em, never), 'HF_ETRANSACTION', /Bill.*new version/);
+          await refused(call(em, () => bill.amount++), 'HF_ETRANSACTION', /Bill.*new version/);
           await call(em, () => (bill.amount -= 5), [named]);
           assert.equal((await newRequest().findOneOrFail(Bill, key)).amount, 65);
         }
@@ -966,13 +961,15 @@ for (const target of process.env.HF_QUICK ? targets.slice(0, 1) : targets) {
       t.after(() => Promise.all([cached.close(), source.destroy()]));
       await installGuards(source);
       const begins = [(fn) => cached.em.fork().transactional(fn), (fn) => source.transaction(fn)] as Begin<object>[];
-      const refusal = ['HF_ETRANSACTION', /resultCache\.global|cache\.alwaysEnabled/] as const;
+      const refusal = ['HF_ETRANSACTION', /(resultCache\.global|cache\.alwaysEnabled).*lockOnly/] as const;
       for (const begin of begins) {
         const inTransaction = (work: (tx: object) => unknown) => store.transaction([], begin, work, { key: newName() });
         await refused(store.transaction(newName(), begin, never), ...refusal);
         await refused(inTransaction((tx) => lockIn(tx, newName(), never)), ...refusal);
         await refused(inTransaction((tx) => store.withLock(newName(), (grant) => grant.guard(tx))), ...refusal);
         await inTransaction(() => {});
+        const options = { lockOnly: true };
+        await store.transaction(newName(), begin, (tx) => lockIn(tx, newName(), options), options);
       }
     });
 

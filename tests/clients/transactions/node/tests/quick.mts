@@ -8,7 +8,7 @@ import { allConnected } from './bank.mjs';
 
 const FILES = [
   'metrics', 'begin', 'commit', 'defaults', 'drivers', 'entities', 'interrupt', 'libraries', 'lock', 'mysql',
-  'orms', 'transaction',
+  'orms', 'reload', 'transaction',
 ];
 
 async function load(): Promise<void> {
