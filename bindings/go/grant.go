@@ -25,6 +25,7 @@ type Grant struct {
 	cancel  context.CancelCauseFunc
 	settle  func() // tells the store that the agent has answered the release
 	guarded atomic.Bool
+	watched atomic.Bool // the work has looked for a loss, and so may stop at its early signal
 	stale   atomic.Bool // a guard has seen a later holder, which the agent may not know yet
 
 	// Under agent.mu.
@@ -52,7 +53,10 @@ func (g *Grant) Unlock() error {
 // running out, the context is cancelled shortly before its end, by default 3 s before, so that the work can stop in
 // time. The context has the values of the context that was passed to the call that took the lock, but does not end with
 // that context.
-func (g *Grant) Context() context.Context { return g.ctx }
+//
+// The early signal is a loss too. But if the program has never called Done or Err of this context or of the work's,
+// and has not seen a [Grant.Left] of 0, the grant can be unlocked until the lease ends.
+func (g *Grant) Context() context.Context { return watchedContext{g.ctx, g} }
 
 // Left returns how long the lock is sure to be held, or 0 after a loss or [Grant.Unlock]. The time is at most that of
 // [Watchdog], by default 30 s, even for a longer [Lease], unless the grant is [Unattended]. Left reads the clock, and
@@ -61,7 +65,7 @@ func (g *Grant) Context() context.Context { return g.ctx }
 func (g *Grant) Left() time.Duration {
 	g.agent.mu.Lock()
 	defer g.agent.mu.Unlock()
-	return g.check()
+	return g.leftAbove(g.margin)
 }
 
 // Extend makes the lease last at least d from now. It never shortens a lease, and never passes [MaxHold]. Only a grant
@@ -90,11 +94,19 @@ func (g *Grant) Period() string { return g.period }
 // String returns the grant's names and its fence, for a log.
 func (g *Grant) String() string { return fmt.Sprintf("grant of %q with fence %d", g.names, g.fence) }
 
-// check runs under agent.mu. It returns the time that is left, and ends a grant that has only its margin. The agent
-// may have kept an unattended grant during a pause, so a ping gets the chance to confirm that one.
+// check runs under agent.mu. Only work that looks for a loss needs the margin in which to stop.
 func (g *Grant) check() time.Duration {
+	if g.watched.Load() {
+		return g.leftAbove(g.margin)
+	}
+	return g.leftAbove(0)
+}
+
+// leftAbove runs under agent.mu. It returns the time that is left, and ends a grant that has no more than least. The
+// agent may have kept an unattended grant during a pause, so a ping gets the chance to confirm that one.
+func (g *Grant) leftAbove(least time.Duration) time.Duration {
 	mayBeConfirmed := g.pauses != nil && g.pauses.hasJustResumed(g.margin) && g.agent.err == nil
-	if left := g.left(); left > g.margin && g.ctx.Err() == nil {
+	if left := g.left(); left > least && g.ctx.Err() == nil {
 		return left
 	}
 	if !mayBeConfirmed {
@@ -152,6 +164,7 @@ func (g *Grant) askForDeadline(req request) <-chan error {
 			g.end(ErrLost)
 		} else if r.err == nil {
 			g.deadline = newDeadline(asked, r)
+			g.leftAbove(g.margin)
 			r.err = g.checkHeld()
 		}
 		outcome <- r.err

@@ -88,7 +88,7 @@ func (s *Store) Semaphore(ctx context.Context, name string, limit int, options .
 func (g *Grant) run(ctx context.Context, work func(context.Context, *Grant) error) error {
 	workCtx, stop := endingWith(ctx, g.ctx)
 	defer stop()
-	err := work(workCtx, g)
+	err := work(watchedContext{workCtx, g}, g)
 	if err == nil || errors.Is(err, ErrLost) || !g.isLost() {
 		return err
 	}
@@ -99,7 +99,9 @@ func (g *Grant) run(ctx context.Context, work func(context.Context, *Grant) erro
 }
 
 func (g *Grant) isLost() bool {
-	g.Left()
+	g.agent.mu.Lock()
+	defer g.agent.mu.Unlock()
+	g.check()
 	return errors.Is(context.Cause(g.ctx), ErrLost)
 }
 

@@ -122,8 +122,8 @@ func TakeOverThrough(pool *sql.DB) Option { return func(r *request) { r.TakeOver
 func Fair() Option { return func(r *request) { r.Fair = true } }
 
 // Lease is an option of locks. It asks for a fixed lease of 100 ms to 366 days, which the agent does not renew. The
-// grant is lost shortly before the lease ends, unless [Grant.Extend] prolongs it. A pause of the program can end the
-// grant earlier; see [Unattended].
+// grant is lost when the lease ends, unless [Grant.Extend] prolongs it. [Grant.Context] ends a little earlier. A pause
+// of the program can also end the grant; see [Unattended].
 func Lease(d time.Duration) Option { return func(r *request) { r.Lease = millis(d) } }
 
 // Unattended is an option of locks, and needs a fixed [Lease]. It lets that lease survive a pause of the program, as in

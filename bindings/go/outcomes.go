@@ -65,7 +65,7 @@ func (c countedCause) Unwrap() error { return errors.Unwrap(c.error) }
 
 // meterIn returns the meter for a call that has no store, but may be inside the work of a Transact that has one.
 func meterIn(ctx context.Context) *meter {
-	if run := runOf(ctx); run != nil {
+	if run := runOf(ctx); run != nil && !run.hasEnded.Load() {
 		return run.meter
 	}
 	return processMeter

@@ -172,7 +172,8 @@ func TestEachSignOfALossEndsTheGrant(t *testing.T) {
 			s.say(`{"lost":%d}`, g.id)
 			s.sync()
 		},
-		"a tick":    func(s *script, g *Grant) { age(g, 9*time.Hour); s.agent.tick() },
+		"a tick":    func(s *script, g *Grant) { g.Context().Done(); age(g, 9*time.Hour); s.agent.tick() },
+		"its end":   func(s *script, g *Grant) { age(g, 10*time.Hour); s.agent.tick() },
 		"Left":      func(_ *script, g *Grant) { age(g, 9*time.Hour); g.Left() },
 		"a refusal": func(s *script, g *Grant) { expect(s.t, s.extend(g, answerLost), ErrLost) },
 		"a late extension": func(s *script, g *Grant) {
@@ -217,7 +218,7 @@ func TestALossOnTheWayToTheCallerIsCounted(t *testing.T) {
 func TestWorkPastItsDeadlineGetsNoMark(t *testing.T) {
 	s := connectedScript(t)
 	slow := func(_ context.Context, g *Grant) ([]byte, error) {
-		age(g, 9*time.Hour)
+		age(g, 10*time.Hour)
 		return nil, nil
 	}
 	done := inBackground(t, func() error { return errOf(s.Once(ctx, "a", slow, Keep(time.Hour))) })
@@ -226,6 +227,43 @@ func TestWorkPastItsDeadlineGetsNoMark(t *testing.T) {
 		t.Error("the work was marked as done")
 	}
 	expect(t, done(), ErrLost)
+}
+
+func TestOnlyWorkThatHasLookedLosesItsLockInTheMargin(t *testing.T) {
+	looks := map[string]func(context.Context, *Grant){
+		"nothing": func(ctx context.Context, g *Grant) { g.Left(); ctx.Deadline(); ctx.Value(0) },
+		"Done":    func(ctx context.Context, _ *Grant) { ctx.Done() },
+		"Err":     func(_ context.Context, g *Grant) { _ = g.Context().Err() },
+		"a child": func(ctx context.Context, _ *Grant) { _, cancel := context.WithCancel(ctx); cancel() },
+		"Lost": func(ctx context.Context, g *Grant) {
+			ctx, _ = workContext(ctx, nil, []*Grant{g})
+			Lost(ctx)
+		},
+	}
+	for name, look := range looks {
+		t.Run(name, func(t *testing.T) {
+			s := connectedScript(t)
+			work := func(ctx context.Context, g *Grant) ([]byte, error) {
+				look(ctx, g)
+				age(g, 9*time.Hour+30*time.Minute)
+				return nil, nil
+			}
+			done := inBackground(t, func() error { return errOf(s.Once(ctx, "a", work, Keep(time.Hour))) })
+			s.answer("once", granted)
+			isMarked := s.answer("release", answerOK).Result != nil
+			if err := done(); isMarked != (name == "nothing") || errors.Is(err, ErrLost) == isMarked {
+				t.Errorf("got %v, and a mark: %v", err, isMarked)
+			}
+		})
+	}
+}
+
+func TestAContextThatOutlivesItsWorkCountsForNoStore(t *testing.T) {
+	inherited, end := workContext(ctx, connectedScript(t).meter, nil)
+	end()
+	if meterIn(inherited) != processMeter {
+		t.Error("a later call still counts for the store of that work")
+	}
 }
 
 func (s *script) extend(g *Grant, answer string) error {

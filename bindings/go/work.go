@@ -22,6 +22,9 @@ import (
 func Lost(ctx context.Context) <-chan struct{} {
 	if run := runOf(ctx); run != nil {
 		run.isWatched.Store(true)
+		for _, grant := range run.grants {
+			grant.watched.Store(true)
+		}
 		return run.lost
 	}
 	return nil
@@ -39,6 +42,7 @@ func PeriodOf(ctx context.Context) string {
 // A workRun is what the context of the work knows about its call of Transact.
 type workRun struct {
 	lost      chan struct{}
+	grants    []*Grant
 	period    string
 	meter     *meter
 	isWatched atomic.Bool // the work has called Lost
@@ -55,7 +59,7 @@ func runOf(ctx context.Context) *workRun {
 // workContext returns the context for work under these grants, and a function to call when its transaction has ended.
 // A loss does not cancel that context, because a driver would then abort a healthy transaction.
 func workContext(ctx context.Context, m *meter, grants []*Grant) (context.Context, func()) {
-	run := &workRun{lost: make(chan struct{}), meter: m}
+	run := &workRun{lost: make(chan struct{}), grants: grants, meter: m}
 	signalLoss := sync.OnceFunc(func() { close(run.lost) })
 	for _, grant := range grants {
 		watchLoss(grant, signalLoss)
