@@ -22,7 +22,7 @@ CONTROLS = {
     5: ("host_posix.c", "SIGTERM, SIGUSR1", "SIGUSR1", faults.group_signalled, "a healthy holder has lost"),
     6: ("host_posix.c", "pid != 0 && pid == parent", "true", faults.wrapper_killed, "two holders"),
     7: ("agent.js", "if (reply.pin)", "if (false)", faults.agent_killed, "two holders"),
-    8: ("lease.js", "left <= this.margin", "left <= -this.valid", faults.agent_killed, "the signal came late"),
+    8: ("lease.js", "left <= least", "left <= -this.valid", faults.agent_killed, "the signal came late"),
     9: ("host_posix.c", " | O_NONBLOCK", "", faults.application_stopped_with_a_full_pipe, "does not answer"),
     10: ("lease.js", "Date.now() - this.#wall", "0", faults.machine_suspended, "time is left"),
 }

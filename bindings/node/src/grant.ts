@@ -29,8 +29,6 @@ export class Grant {
   readonly hasTimeLimit: boolean;
   /** @internal A leader reports its losses itself. */
   warnsOfLoss = true;
-  /** @internal Only work that has taken the signal can have stopped at it. */
-  isWatched = false;
 
   readonly #agent: Agent;
   readonly #reply: Reply;
@@ -56,6 +54,7 @@ export class Grant {
 
   /** @internal Makes the grant the caller's, unless it has ended on its way. Only then does it count. */
   deliver(meter: Meter, signal: AbortSignal | undefined): boolean {
+    this.#lease.look();
     if (this.hasEnded) return false;
     const lease = this.#lease;
     this.#meter = meter;
@@ -91,7 +90,7 @@ export class Grant {
    * `once()` reads a 0, it gets no mark.
    */
   get left(): number {
-    const left = this.#lease.check();
+    const left = this.#lease.look();
     if (left === 0) this.#hasShownNoTime = true;
     return left;
   }
@@ -99,9 +98,12 @@ export class Grant {
   /**
    * Aborts when the work should stop. Its `reason` is a `HoldfastError` with `HF_LOST` at a loss, and one with
    * `HF_RELEASED` at a normal release. If the option `signal` aborts first, it has the reason of that signal.
+   *
+   * If the lease is running out, the signal aborts up to 3 s before its end, so that the work can stop in time, and the
+   * lock is lost then. Work that has neither taken the signal nor seen a `left` of 0 can release until the lease ends.
    */
   get signal(): AbortSignal {
-    this.isWatched = true;
+    this.#lease.isWatched = true;
     return this.#lease.signal;
   }
 
@@ -129,6 +131,11 @@ export class Grant {
   /** @internal */
   get periodMark(): PeriodMark | undefined {
     return periodMarkOf(this.#reply);
+  }
+
+  /** @internal Only work that has taken the signal can have stopped at it. */
+  get isWatched(): boolean {
+    return this.#lease.isWatched;
   }
 
   /** @internal */
@@ -172,6 +179,7 @@ export class Grant {
     if (this.hasEnded) throw errorOf(LOST_BEFORE_EXTENSION);
     const reply = await this.#agent.prolong(this.#reply.id, this.#lease, { op: 'extend', lease });
     if (reply.status !== 'HF_OK') throw errorOf(reply);
+    this.#lease.look();
     if (this.hasEnded && !this.#released) throw errorOf(LOST_BEFORE_EXTENSION);
   }
 

@@ -24,11 +24,14 @@ export type LeaseEnd = 'lost' | 'released' | 'closed';
 
 /**
  * The agent's promise for one grant. Its deadline is `asked` plus `valid`, because a reply may have lain in the pipe.
- * The lease counts as lost one `margin` before that deadline, because timers are late.
+ * Work that looks for a loss learns of it one `margin` before that deadline, because timers are late. Other work cannot
+ * have stopped early, and so has the lease until the deadline itself.
  */
 export class Lease {
   /** The agent keeps such a grant without pings. So a promise that ran out during a pause is no proof of a loss. */
   isUnattended = false;
+  /** The work has taken the signal. */
+  isWatched = false;
   /** It is called at most once. */
   onEnd?: (how: LeaseEnd) => void;
 
@@ -64,16 +67,22 @@ export class Lease {
     return this.valid - this.asked.elapsed;
   }
 
-  /** Returns the time that is left, and ends a lease that is surely over. */
-  check(): number {
-    const left = this.untilDeadline;
-    const hasRunOut = left <= this.margin;
-    if (hasRunOut && !this.#mayStillBeKept()) this.end('lost');
-    return hasRunOut || this.#ended ? 0 : left;
+  /** Returns the time that the program may rely on, and ends a lease that has only its margin. */
+  look(): number {
+    return this.#leftAbove(this.margin);
   }
 
-  #mayStillBeKept(): boolean {
-    return this.isUnattended && this.#until - this.asked.elapsed > this.margin;
+  /** Returns the time that is left, and ends a lease that is surely over. */
+  check(): number {
+    return this.#leftAbove(this.isWatched ? this.margin : 0);
+  }
+
+  #leftAbove(least: number): number {
+    const left = this.untilDeadline;
+    const hasRunOut = left <= least;
+    const mayStillBeKept = this.isUnattended && this.#until - this.asked.elapsed > least;
+    if (hasRunOut && !mayStillBeKept) this.end('lost');
+    return hasRunOut || this.#ended ? 0 : left;
   }
 
   /** Whether a fixed lease or maxHold is far from its end. */

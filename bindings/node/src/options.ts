@@ -44,8 +44,8 @@ export interface LockOptions {
   /** Serves the waiters in the order of their arrival. */
   fair?: boolean;
   /**
-   * Asks for a fixed lease of 100 ms to 366 days. The grant is lost shortly before that lease ends, unless
-   * `Grant.extend()` prolongs it. Without this option, the lock has the default lease, which the agent renews.
+   * Asks for a fixed lease of 100 ms to 366 days. The grant is lost when that lease ends, unless `Grant.extend()`
+   * prolongs it. `Grant.signal` aborts a little earlier. Without this option, the agent renews the default lease.
    */
   lease?: number;
   /**

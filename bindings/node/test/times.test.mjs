@@ -3,13 +3,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Grant } from '../dist/grant.js';
 import { Lease } from '../dist/lease.js';
 import { Limit } from '../dist/limit.js';
 import { PATIENCE } from './support.mjs';
 
 /** Gives a lease with a promise of 1,000 ms and a margin of 80 ms, of which `elapsed` have passed. */
-function leaseAfter(elapsed, { until, isUnattended } = {}) {
+function leaseAfter(elapsed, { until, isUnattended, isWatched = true } = {}) {
   const lease = new Lease({ elapsed }, { valid: 1000, margin: 80, until });
+  lease.isWatched = isWatched;
   if (isUnattended) lease.isUnattended = true;
   return lease;
 }
@@ -19,6 +21,31 @@ test('a lease is lost one margin before its deadline', () => {
   assert.deepEqual([leaseAfter(920).check(), leaseAfter(920).hasEnded], [0, true]);
   const { reason } = leaseAfter(920).signal;
   assert.deepEqual([reason?.code, reason?.message], ['HF_LOST', 'the lock was lost']);
+});
+
+test('a lease that nobody watches lasts until its deadline, or until the work looks in its margin', () => {
+  const [late, over] = [999, 1000].map((elapsed) => leaseAfter(elapsed, { isWatched: false }));
+  late.tick(0);
+  assert.deepEqual([late.check(), late.hasEnded, over.hasEnded], [1, false, true]);
+  assert.deepEqual([late.look(), late.hasEnded], [0, true]);
+});
+
+test('a release in the margin succeeds, unless the work has looked for a loss', async () => {
+  const agent = { release: async () => ({ status: 'HF_OK' }) };
+  const releaseAfter = (look) => {
+    const grant = new Grant(agent, { id: 1 }, leaseAfter(950, { isWatched: false }), ['a'], {});
+    look(grant);
+    return grant.release();
+  };
+  await releaseAfter((grant) => grant.period);
+  await assert.rejects(
+    releaseAfter((grant) => grant.signal),
+    { code: 'HF_LOST' },
+  );
+  await assert.rejects(
+    releaseAfter((grant) => grant.left),
+    { code: 'HF_LOST' },
+  );
 });
 
 test('only the first end of a lease counts', () => {
