@@ -71,7 +71,6 @@
   </dependencies>
   <build>
     <resources>
-      <resource><directory>src/main/resources</directory></resource>
       <resource>
         <directory>../../../src/guards</directory>
         <targetPath>holdfast/guards</targetPath>

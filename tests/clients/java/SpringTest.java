@@ -5,16 +5,20 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import holdfast.HoldfastException;
 import holdfast.Option;
+import holdfast.SpringEntities;
 import holdfast.SpringGuards;
 import holdfast.Store;
 import jakarta.persistence.Entity;
 import jakarta.persistence.EntityManager;
+import jakarta.persistence.EntityManagerFactory;
 import jakarta.persistence.Id;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.concurrent.Callable;
 import java.util.concurrent.Executors;
+import org.hibernate.engine.spi.SessionImplementor;
+import org.hibernate.sql.results.spi.LoadContexts;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -62,16 +66,22 @@ class SpringTest {
         return (Service) factory.getProxy();
     }
 
-    @BeforeAll
-    static void start() {
-        SQL.execute("CREATE TABLE wallet AS SELECT 1 AS id, 0 AS balance");
+    static EntityManagerFactory newFactory() {
         var factory = new LocalContainerEntityManagerFactoryBean();
         factory.setDataSource(SOURCE);
         factory.setJpaVendorAdapter(new HibernateJpaVendorAdapter());
         factory.setManagedTypes(PersistenceManagedTypes.of(Wallet.class.getName()));
         factory.afterPropertiesSet();
-        entities = SharedEntityManagerCreator.createSharedEntityManager(factory.getObject());
-        jpa = service(new JpaTransactionManager(factory.getObject()));
+        return factory.getObject();
+    }
+
+    @BeforeAll
+    static void start() {
+        SQL.execute("CREATE TABLE wallet AS SELECT 1 AS id, 0 AS balance");
+        EntityManagerFactory factory = newFactory();
+        SpringEntities.install(factory);
+        entities = SharedEntityManagerCreator.createSharedEntityManager(factory);
+        jpa = service(new JpaTransactionManager(factory));
         jdbc = service(new DataSourceTransactionManager(SOURCE));
     }
 
@@ -123,6 +133,23 @@ class SpringTest {
     void aChangeFromBeforeTheLockSurvives() throws Exception {
         jpa.call(() -> deposit() + joinAndDeposit());
         assertEquals(2, balance());
+    }
+
+    @Test
+    void theJarAloneChangesNoSessionSoAnEarlierEntityNeedsTheSetUp() throws Exception {
+        try (EntityManagerFactory plain = newFactory()) {
+            EntityManager ofPlain = SharedEntityManagerCreator.createSharedEntityManager(plain);
+            Service service = service(new JpaTransactionManager(plain));
+            var refusal = assertThrows(HoldfastException.class, () -> service.call(() -> {
+                GUARDS.join(STORE, "first");
+                ofPlain.find(Wallet.class, 1);
+                var loads = ofPlain.unwrap(SessionImplementor.class).getPersistenceContextInternal().getLoadContexts();
+                assertEquals(LoadContexts.class, loads.getClass());
+                GUARDS.join(STORE, "second");
+                return null;
+            }));
+            assertTrue(refusal.getMessage().contains("SpringEntities.install"), refusal.getMessage());
+        }
     }
 
     @Test

@@ -12,6 +12,8 @@ import org.springframework.orm.jpa.persistenceunit.PersistenceManagedTypes;
 import org.springframework.orm.jpa.vendor.HibernateJpaVendorAdapter;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
+import org.springframework.util.ClassUtils;
+import org.springframework.util.ReflectionUtils;
 
 /** Spring with Hibernate, with or without open-in-view. */
 final class SpringJpa extends SpringLibrary {
@@ -34,8 +36,16 @@ final class SpringJpa extends SpringLibrary {
         bean.setManagedTypes(PersistenceManagedTypes.of(entityClasses));
         bean.afterPropertiesSet();
         factory = bean.getObject();
+        install(factory);
         entities = SharedEntityManagerCreator.createSharedEntityManager(factory);
         manager = new JpaTransactionManager(factory);
+    }
+
+    /** This class is also compiled with releases that need no such call. */
+    private static void install(EntityManagerFactory factory) {
+        if (!ClassUtils.isPresent("holdfast.SpringEntities", null)) return;
+        Class<?> type = ClassUtils.resolveClassName("holdfast.SpringEntities", null);
+        ReflectionUtils.invokeMethod(ClassUtils.getMethod(type, "install", EntityManagerFactory.class), null, factory);
     }
 
     @Override

@@ -71,7 +71,7 @@ class EntitiesTest extends Scenes {
         assertRefused(() -> ledger.inTransaction(() -> {
             entities.find(Deposit.class, id);
             rivalChanges("deposit");
-            assertThatThrownBy(this::lock).hasMessageContainingAll("Savings " + id, "refresh");
+            assertThatThrownBy(this::lock).hasMessageContainingAll("Savings " + id, "refresh", "lockOnly");
             ledger.pay(id, 1);
         }));
         assertEquals(0, ledger.amount("paid", id));
@@ -492,15 +492,14 @@ class EntitiesTest extends Scenes {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"deleted", "deleted and named", "hidden"})
+    @ValueSource(strings = {"deleted", "hidden"})
     void aDeletedRowIsAConflict(String variant) {
         rival("INSERT INTO coupon (id, amount, gone) VALUES (#, 1, false)");
         assertRefused(() -> ledger.inTransaction(() -> {
             entities.find(Coupon.class, id);
             String sql = variant.equals("hidden") ? "UPDATE coupon SET gone = true" : "DELETE FROM coupon";
             rival(sql + " WHERE id = #");
-            if (variant.endsWith("named")) lock(Option.refresh(Coupon.class));
-            else lock();
+            lock();
         }));
     }
 

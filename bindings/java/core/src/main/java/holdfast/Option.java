@@ -113,18 +113,24 @@ public final class Option {
     }
 
     /**
-     * Lets a lock accept a new {@code @Version} of these classes of JPA entities. Name a class only if the program
-     * decides nothing on its entities before the lock.
+     * Lets a lock accept a new {@code @Version} or a deleted row of these classes of JPA entities. Name a class only if
+     * the program decides nothing on its entities before the lock. Under the lock, {@code find} returns null for a
+     * deleted one, and a change or removal of the earlier object fails.
      *
      * <p><b>With or without this option,</b> each new lock gives the entities of Spring's session the values that a new
      * query would give them. A collection keeps the filter of its fetch join or {@code @Filter}, and the elements that
      * the session has added or changed.
      *
-     * <p><b>A deleted row is a conflict, and so is a new version</b> of a class that is not named, even if the program
-     * has only read the entity. The call fails with Spring's {@code ObjectOptimisticLockingFailureException}, which
-     * {@link #retries} does not repeat. With {@code @OptimisticLocking}, any change counts as a new version. A row that
-     * somebody else has hidden behind {@code @SQLRestriction} counts as deleted. Your own bulk update or delete counts
-     * as somebody else's change, so refresh or detach the entity after it.
+     * <p><b>If a class is not named,</b> an entity with a new version gets its new values, and a write to it fails with
+     * Spring's {@code ObjectOptimisticLockingFailureException}, which {@link #retries} does not repeat. The lock itself
+     * fails with that exception if the row is deleted, or if the work could repeat the rival's write unnoticed. That is
+     * so if the rival has set a primitive, a small number, an enum, a null, an association or a mutable value, or has
+     * changed a loaded collection. With {@code @OptimisticLocking}, any change fails the lock. A row that somebody else
+     * has hidden behind {@code @SQLRestriction} counts as deleted. Your own bulk update or delete counts as somebody
+     * else's change, so refresh or detach the entity after it.
+     *
+     * <p><b>An entity from a native query or from another database</b> may not belong to the row with its id. If the
+     * two differ, the lock fails with {@code HF_ETRANSACTION}, unless the class is named.
      *
      * <p><b>An unsaved change survives,</b> and the lock may flush it. If somebody else has changed the same attribute,
      * the call fails: with Spring's exception if a version protects the entity, and otherwise with {@code HF_RETRY}.

@@ -5,6 +5,7 @@ import holdfast.MyBatisCacheBypass;
 import holdfast.SpringTransactions;
 import holdfast.Store;
 import holdfast.integration.HoldfastLockRegistry;
+import holdfast.internal.spring.sessions.Sessions;
 import holdfast.shedlock.HoldfastLockProvider;
 import net.javacrumbs.shedlock.core.LockProvider;
 import org.apache.ibatis.session.SqlSessionFactory;
@@ -74,6 +75,12 @@ public class HoldfastAutoConfiguration {
     @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
     static TransactionWatch holdfastTransactionWatch(Environment environment) {
         return new TransactionWatch(Switches.of(environment));
+    }
+
+    @Bean
+    @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
+    static StatelessPostProcessor holdfastStatelessPostProcessor() {
+        return new StatelessPostProcessor();
     }
 
     /** A transaction that begins under a lock gets a guard, even if no annotation names its manager. */
@@ -167,6 +174,19 @@ public class HoldfastAutoConfiguration {
         public Object postProcessAfterInitialization(Object bean, String name) {
             if (bean instanceof SqlSessionFactory factory) MyBatisCacheBypass.install(factory);
             return bean;
+        }
+
+        @Override
+        public int getOrder() {
+            return LOWEST_PRECEDENCE;
+        }
+    }
+
+    /** It has an order for the same reason. */
+    static final class StatelessPostProcessor implements BeanPostProcessor, Ordered {
+        @Override
+        public Object postProcessAfterInitialization(Object bean, String name) {
+            return Sessions.withCacheBypass(bean);
         }
 
         @Override

@@ -53,8 +53,8 @@ public @interface TransactionLock {
     String[] key();
 
     /**
-     * The classes of the JPA entities whose new {@code @Version} the lock accepts. The lock brings all earlier entities
-     * up to date, and a new version of any other class fails the call, as {@link holdfast.Option#refresh} says.
+     * The classes of the JPA entities whose new {@code @Version} or deletion the lock accepts. The lock brings all
+     * earlier entities up to date. {@link holdfast.Option#refresh} says when one of another class fails the call.
      *
      * @return entity classes or their supertypes
      */

@@ -14,6 +14,9 @@ public final class Libraries {
     public static final boolean HAS_HIBERNATE = HAS_SPRING_JPA && has("org.hibernate.Session");
     /** Hibernate 6.6 or later. */
     public static final boolean HAS_RECENT_HIBERNATE = HAS_HIBERNATE && has("org.hibernate.annotations.ConcreteProxy");
+    /** The shared StatelessSession of Spring 7. */
+    public static final boolean HAS_STATELESS =
+            HAS_RECENT_HIBERNATE && has("org.springframework.orm.jpa.hibernate.SharedSessionCreator");
 
     public static final boolean HAS_MYBATIS =
             HAS_SPRING && has("org.mybatis.spring.SqlSessionHolder") && has("org.apache.ibatis.session.SqlSession");

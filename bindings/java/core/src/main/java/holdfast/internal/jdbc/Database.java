@@ -120,7 +120,12 @@ public final class Database {
 
     /** Returns a text that tells databases and their schemas apart. It may cost a round trip. */
     public String address() {
-        return call(() -> connection.getMetaData().getURL() + " " + catalog() + " " + connection.getSchema());
+        return addressOf(connection);
+    }
+
+    public static String addressOf(Connection connection) {
+        return call(
+                () -> connection.getMetaData().getURL() + " " + connection.getCatalog() + " " + connection.getSchema());
     }
 
     /** Runs the action in this database of MySQL, and then goes back to the current one. */

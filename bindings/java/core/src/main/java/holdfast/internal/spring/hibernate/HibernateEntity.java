@@ -56,10 +56,13 @@ final class HibernateEntity {
         return entities;
     }
 
-    /** Leaves out the entities that bytecode enhancement has made in place of proxies, and that are still empty. */
+    /**
+     * Leaves out the entities that bytecode enhancement has made in place of proxies, and that are still empty, and
+     * those that {@link #forget} has hidden.
+     */
     static List<HibernateEntity> loadedIn(SessionImplementor session) {
         return allOf(session).stream()
-                .filter(each -> Hibernate.isInitialized(each.object))
+                .filter(each -> Hibernate.isInitialized(each.object) && each.canBeFound())
                 .toList();
     }
 
@@ -76,6 +79,15 @@ final class HibernateEntity {
     boolean isManaged() {
         EntityEntry entry = entry();
         return entry != null && hasRow(entry);
+    }
+
+    private boolean canBeFound() {
+        return session.getPersistenceContextInternal().getEntity(key) == object;
+    }
+
+    /** The session no longer finds the entity by its id. It stays managed, or a change or removal would be ignored. */
+    void forget() {
+        session.getPersistenceContextInternal().removeEntityHolder(key);
     }
 
     /** Tells whether this transaction has written the row, which is locked since then. */
@@ -134,6 +146,16 @@ final class HibernateEntity {
 
     Object version() {
         return entry().getVersion();
+    }
+
+    /** Hibernate 6 and 7 have no common method for this index. */
+    int versionAttribute() {
+        return persister.getVersionMapping().getVersionAttribute().getStateArrayPosition();
+    }
+
+    /** Tells whether the entity has the values of a version that no lock has accepted. */
+    boolean hasOldVersion() {
+        return persister.isVersioned() && !isReadOnly() && !isSameVersion(version(), savedValues()[versionAttribute()]);
     }
 
     /** Returns null if the row is deleted. */

@@ -10,9 +10,11 @@ import jakarta.persistence.criteria.Predicate;
 import java.lang.reflect.AccessibleObject;
 import java.lang.reflect.Field;
 import java.lang.reflect.Modifier;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
+import java.util.Deque;
 import java.util.HashMap;
 import java.util.IdentityHashMap;
 import java.util.List;
@@ -26,6 +28,9 @@ import org.hibernate.collection.spi.PersistentCollection;
 import org.hibernate.engine.spi.CollectionEntry;
 import org.hibernate.engine.spi.PersistenceContext;
 import org.hibernate.engine.spi.SessionImplementor;
+import org.hibernate.event.spi.FlushEntityEvent;
+import org.hibernate.event.spi.PostLoadEvent;
+import org.hibernate.query.NativeQuery;
 import org.hibernate.query.spi.DomainQueryExecutionContext;
 import org.hibernate.query.spi.QueryParameterImplementor;
 import org.hibernate.sql.exec.spi.ExecutionContext;
@@ -48,6 +53,10 @@ final class HibernateInternals {
     private static final class Loads extends LoadContexts {
         private final Map<Object, Runnable> running = new IdentityHashMap<>();
         private final Map<CollectionEntry, HibernateOrigin> origins = new WeakHashMap<>();
+        private final HibernateHistory history = new HibernateHistory();
+        /** Whether each running load is that of a native query, from the innermost one. */
+        private final Deque<Boolean> areNative = new ArrayDeque<>();
+
         private boolean hasFailed;
 
         Loads(PersistenceContext context) {
@@ -78,7 +87,9 @@ final class HibernateInternals {
         void begin(JdbcValuesSourceProcessingState state, Supplier<Source> source) {
             if (get(state, LOADING) == null) set(state, LOADING, new HashMap<>());
             Map<?, LoadingCollectionEntry> loaded = get(state, LOADING);
+            areNative.push(queryIn(state) instanceof NativeQuery);
             running.put(state, () -> {
+                areNative.pop();
                 if (!loaded.isEmpty()) note((SessionImplementor) state.getSession(), source.get(), loaded.values());
             });
         }
@@ -104,38 +115,73 @@ final class HibernateInternals {
 
     /** A stateless session comes as null. The session's first entity may be in the middle of its load. */
     static void watch(SessionImplementor session) {
+        if (session == null) return;
         try {
-            PersistenceContext context = session == null ? null : session.getPersistenceContextInternal();
-            if (context == null || context.getLoadContexts() instanceof Loads) return;
-            Loads loads = new Loads(context);
-            Object stack = get(context.getLoadContexts(), STACK);
-            set(loads, STACK, stack);
-            Consumer<JdbcValuesSourceProcessingState> adopt = state -> {
-                Source source = sourceOf(state);
-                loads.begin(state, () -> source);
-            };
-            loads.attempt(() -> call(stack, "visitRootFirst", Consumer.class, adopt));
-            set(context, "loadContexts", loads);
+            Loads loads = loadsOf(session);
+            if (loads == null) loads = replaceLoads(session.getPersistenceContextInternal());
+            loads.history.noteConnection(session);
         } catch (RuntimeException | LinkageError e) {
             // origins() finds that the session is not watched
         }
     }
 
-    /** Returns the origins of the collections that a query or a filter has loaded, or null if they are unknown. */
-    static Map<CollectionEntry, HibernateOrigin> origins(SessionImplementor session) {
+    private static Loads replaceLoads(PersistenceContext context) {
+        Loads loads = new Loads(context);
+        Object stack = get(context.getLoadContexts(), STACK);
+        set(loads, STACK, stack);
+        Consumer<JdbcValuesSourceProcessingState> adopt = state -> {
+            Source source = sourceOf(state);
+            loads.begin(state, () -> source);
+        };
+        loads.attempt(() -> call(stack, "visitRootFirst", Consumer.class, adopt));
+        set(context, "loadContexts", loads);
+        return loads;
+    }
+
+    /** Returns null if the session is not watched. */
+    private static Loads loadsOf(SessionImplementor session) {
         try {
-            if (!(session.getPersistenceContextInternal().getLoadContexts() instanceof Loads loads)) return null;
-            loads.endForgotten();
-            return loads.hasFailed ? null : loads.origins;
+            return session.getPersistenceContextInternal().getLoadContexts() instanceof Loads loads ? loads : null;
         } catch (LinkageError e) {
             return null;
         }
     }
 
+    static void afterLoad(PostLoadEvent event) {
+        SessionImplementor session = event.getSession();
+        Loads loads = session == null ? null : loadsOf(session);
+        if (loads == null || !Boolean.TRUE.equals(loads.areNative.peek())) return;
+        loads.history.noteNativeQuery(session.getPersistenceContextInternal().getEntry(event.getEntity()));
+    }
+
+    static void afterFlush(FlushEntityEvent event) {
+        watch(event.getSession());
+        historyOf(event.getSession()).noteFlush(event);
+    }
+
+    /** It is empty for a session that has neither loaded nor flushed. */
+    static HibernateHistory historyOf(SessionImplementor session) {
+        Loads loads = loadsOf(session);
+        return loads == null ? new HibernateHistory() : loads.history;
+    }
+
+    /** Returns the origins of the collections that a query or a filter has loaded, or null if they are unknown. */
+    static Map<CollectionEntry, HibernateOrigin> origins(SessionImplementor session) {
+        Loads loads = loadsOf(session);
+        if (loads == null) return null;
+        loads.endForgotten();
+        return loads.hasFailed ? null : loads.origins;
+    }
+
     private static Source sourceOf(JdbcValuesSourceProcessingState state) {
+        return Source.of((SessionImplementor) state.getSession(), queryIn(state));
+    }
+
+    /** Returns null for a load by key. */
+    private static Object queryIn(JdbcValuesSourceProcessingState state) {
         ExecutionContext context = state.getExecutionContext();
         boolean isQuery = context.hasQueryExecutionToBeAddedToStatistics() || context.isScrollResult();
-        return Source.of((SessionImplementor) state.getSession(), isQuery ? queryOf(context) : null);
+        return isQuery ? queryOf(context) : null;
     }
 
     /** Each context of an execution wraps another, and the innermost one is the query. */

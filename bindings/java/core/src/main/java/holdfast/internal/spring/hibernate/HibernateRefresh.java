@@ -11,13 +11,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
 import org.hibernate.collection.spi.PersistentCollection;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.type.Type;
 
 /**
- * What a lock does to a session. It compares the entities with their rows, and reads the stale ones again. A deleted
- * row is a conflict, and so is a new version, unless the lock names the class.
+ * What a lock does to a session. It compares the entities with their rows, and reads the stale ones again. Unless the
+ * lock names the class, a deleted row is a conflict, and so is a new version that {@link HibernateNewVersion} refuses.
  */
 final class HibernateRefresh {
     enum Occasion {
@@ -36,7 +37,10 @@ final class HibernateRefresh {
     private final HibernateValues values;
     private final HibernateChanges changes;
     private final HibernateFilters filters;
+    private final HibernateHistory history;
     private final Map<HibernateEntity, HibernateStaleEntity> stale = new LinkedHashMap<>();
+    private final List<HibernateNewVersion> newVersions = new ArrayList<>();
+    private final List<HibernateEntity> deleted = new ArrayList<>();
     /** The objects whose rows a rival has changed. */
     private final Set<Object> changed = HibernateValues.identitySet();
 
@@ -50,17 +54,23 @@ final class HibernateRefresh {
         values = new HibernateValues(session);
         changes = new HibernateChanges(session);
         filters = new HibernateFilters(session);
+        history = HibernateInternals.historyOf(session);
     }
 
     /** Returns false if unsaved changes have kept it from reloading all that is stale. */
     boolean run() {
+        if (covered().isEmpty()) return true;
+        HibernateStart.requirePrepared(session.getFactory());
+        session.doWork(connection -> history.noteConnection(session));
         try {
             boolean savesFirst = covered().stream().anyMatch(this::mayHaveUnsavedElements);
             boolean isSaved = savesFirst && saveChanges();
             compare(covered(), isSaved);
-            if (stale.isEmpty()) return isSaved || !savesFirst;
-            if (!isSaved && !saveChanges()) return false;
-            reload();
+            boolean canReload = stale.isEmpty() || isSaved || saveChanges();
+            deleted.forEach(this::forget);
+            if (!canReload && occasion == Occasion.AFTER_LOCK) newVersions.forEach(each -> refuse(each.entity()));
+            if (!canReload) return false;
+            if (!stale.isEmpty()) reload();
             return isSaved || !savesFirst;
         } finally {
             changes.putBack();
@@ -90,7 +100,15 @@ final class HibernateRefresh {
         HibernateHeldValues held = new HibernateHeldValues(session, atCommit);
         HibernateStaleEntity.reload(List.copyOf(stale.values()), versions, atCommit);
         held.restore();
+        newVersions.forEach(HibernateNewVersion::forbidWrites);
         checkVersions.run();
+    }
+
+    private void forget(HibernateEntity entity) {
+        entity.forget();
+        versions.evictFromSharedCache(entity);
+        String problem = "its row has been deleted; find the entity again under the lock";
+        session.addEventListeners(new HibernateWriteCheck(entity, () -> entity.dirtyAttributes().length > 0, problem));
     }
 
     private void compare(List<HibernateEntity> entities, boolean comparesElements) {
@@ -106,25 +124,65 @@ final class HibernateRefresh {
         }
         filters.findStale(changed, this::refuse)
                 .forEach(each -> staleOf(each.owner).filtered().add(each));
+        stale.values().removeIf(each -> each.hasStaleCollections() && !mayReloadCollections(each.entity()));
+    }
+
+    /** A write that repeats the rival's would not show in a collection. */
+    private boolean mayReloadCollections(HibernateEntity entity) {
+        if (history.isOfOtherDatabase(entity) && !isNamed(entity)) return refuseGuess(entity);
+        return newVersions.stream().noneMatch(each -> each.entity() == entity) || refuse(entity);
     }
 
     /** Returns whether the entity may be read again. */
     private boolean compareRow(HibernateEntity entity, HibernateEntity copy) {
+        if (!isKnownRow(entity, copy)) return refuseGuess(entity);
         if (versions.protects(entity)
                 && !entity.isSameVersion(entity.version(), copy == null ? entity.readVersion() : copy.version())) {
-            return refuse(entity);
+            return followNewVersion(entity, copy);
         }
         if (copy == null && (HibernateCopies.canRead(entity) || entity.readRow() == null)) {
             // The row is deleted, or hidden as by @SQLRestriction. The session's own change can hide it too.
-            return !entity.isWritten() && !new HibernateRestriction(entity).mayBeOwnWork() && refuse(entity);
+            if (entity.isWritten() || new HibernateRestriction(entity).mayBeOwnWork()) return false;
+            if (!isNamed(entity)) return refuse(entity);
+            deleted.add(entity);
+            return false;
         }
-        if (copy != null && isSame(entity, copy)) return true;
+        if (copy != null && isSame(entity, copy) && !entity.hasOldVersion()) return true;
         if (copy == null ? entity.hasRival() : new HibernateRivals(values, entity).haveChanged(copy.savedValues())) {
             if (versions.protectsByValues(entity)) return refuse(entity);
             changed.add(entity.object);
         }
         staleOf(entity);
         return true;
+    }
+
+    /** Tells whether the row with the entity's id is the one that it has come from, or makes no difference. */
+    private boolean isKnownRow(HibernateEntity entity, HibernateEntity copy) {
+        boolean isInDoubt = history.isOfOtherDatabase(entity) || history.isOfNativeQuery(entity);
+        if (!isInDoubt || isNamed(entity)) return true;
+        if (!history.isOfOtherDatabase(entity) && history.hasWritten(entity)) return true; // Hibernate has saved to it
+        if (copy == null) return !HibernateCopies.canRead(entity) && !entity.hasRival();
+        Type[] types = entity.persister.getPropertyTypes();
+        Object[] known = entity.savedValues();
+        Object[] present = copy.savedValues();
+        return IntStream.range(0, types.length)
+                .allMatch(i -> values.isSame(types[i], known[i], present[i]) || !values.canCompare(types[i], known[i]));
+    }
+
+    private boolean followNewVersion(HibernateEntity entity, HibernateEntity copy) {
+        if (copy == null || occasion == Occasion.AFTER_OWN_COMMIT) return refuse(entity);
+        if (isSame(entity, copy)) return true; // an earlier lock has followed it
+        HibernateNewVersion next = HibernateNewVersion.of(session, entity, copy);
+        if (next == null) return refuse(entity);
+        newVersions.add(next);
+        changed.add(entity.object);
+        versions.evictFromSharedCache(entity);
+        staleOf(entity);
+        return true;
+    }
+
+    private boolean isNamed(HibernateEntity entity) {
+        return refresh.names(entity.object.getClass());
     }
 
     /** Only of a row that this transaction has written is it certain that no rival has made the rounded value. */
@@ -160,5 +218,11 @@ final class HibernateRefresh {
     private boolean refuse(HibernateEntity entity) {
         if (occasion != Occasion.AFTER_OWN_COMMIT) throw versions.refuse(entity);
         return false;
+    }
+
+    private boolean refuseGuess(HibernateEntity entity) {
+        if (occasion == Occasion.AFTER_OWN_COMMIT) return false;
+        String source = history.isOfOtherDatabase(entity) ? "from another database or schema" : "by a native query";
+        throw HibernateVersions.refuseGuess(entity, source);
     }
 }

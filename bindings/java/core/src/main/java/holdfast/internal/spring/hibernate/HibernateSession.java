@@ -32,12 +32,31 @@ public record HibernateSession(SessionImplementor session) {
 
     public static List<HibernateSession> bound() {
         List<HibernateSession> sessions = new ArrayList<>();
-        for (EntityManagerHolder holder : SpringThread.resources(EntityManagerHolder.class)) {
-            if (holder.getEntityManager().getDelegate() instanceof SessionImplementor session) {
-                sessions.add(new HibernateSession(session));
-            }
+        for (Object each : delegates()) {
+            if (each instanceof SessionImplementor session) sessions.add(new HibernateSession(session));
         }
         return sessions;
+    }
+
+    public static boolean hasOtherProvider() {
+        return !delegates().stream().allMatch(SessionImplementor.class::isInstance);
+    }
+
+    private static List<Object> delegates() {
+        return SpringThread.resources(EntityManagerHolder.class).stream()
+                .mapMulti(HibernateSession::addManager)
+                .map(EntityManager::getDelegate)
+                .toList();
+    }
+
+    private static void addManager(EntityManagerHolder holder, Consumer<EntityManager> managers) {
+        EntityManager manager;
+        try {
+            manager = holder.getEntityManager();
+        } catch (IllegalStateException e) {
+            return; // the holder has only a stateless session, which it tells in no other way
+        }
+        managers.accept(manager);
     }
 
     /** Returns the values of each entity that the next flush will insert, update or delete. */

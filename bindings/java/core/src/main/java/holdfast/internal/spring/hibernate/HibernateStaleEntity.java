@@ -30,6 +30,10 @@ record HibernateStaleEntity(
         for (int i = 0; i < all.size(); i++) all.get(i).finish(before.get(i), versions, atCommit);
     }
 
+    boolean hasStaleCollections() {
+        return !whole.isEmpty() || !filtered.isEmpty();
+    }
+
     private void reload() {
         List<Runnable> undo = new ArrayList<>();
         try {

@@ -33,7 +33,9 @@ record HibernateVersions(SessionImplementor session, Refresh refresh) {
             if (!protects(each)) continue;
             Object version = each.version();
             checks.add(() -> {
-                if (!each.isManaged() || !each.isSameVersion(version, each.version())) throw refuse(each);
+                if (each.isManaged() && each.isSameVersion(version, each.version())) return;
+                if (each.isManaged() && !each.isReadOnly()) HibernateNewVersion.keepOldVersion(each, version);
+                throw refuse(each);
             });
         }
         return () -> checks.forEach(Runnable::run);
@@ -43,21 +45,32 @@ record HibernateVersions(SessionImplementor session, Refresh refresh) {
     RuntimeException refuseChange(HibernateEntity entity) {
         if (protects(entity) || protectsByValues(entity)) return refuse(entity);
         String text = entity + " was changed before the lock, from values that are stale by now";
-        return HoldfastException.of("HF_RETRY", text + SqlErrors.REPEAT + " with the lock first");
+        return HoldfastException.of("HF_RETRY", text + SqlErrors.REPEAT + " with the lock first, or with lockOnly");
     }
 
-    /**
-     * It gives no HF_RETRY, since a repeated method would not repeat its caller's check. The second-level cache loses
-     * the entity, or the next request would read the old values again.
-     */
+    /** It gives no HF_RETRY, since a repeated method would not repeat its caller's check. */
     RuntimeException refuse(HibernateEntity entity) {
-        EntityManagerFactory factory = session.getFactory();
-        String name = entity.persister.getEntityName();
-        factory.getCache().unwrap(org.hibernate.Cache.class).evictEntityData(name, entity.id);
+        evictFromSharedCache(entity);
         String text = entity + " was loaded before the lock, and its row has been changed or deleted since; repeat the "
-                + "whole request, or load the entity under the lock. To accept a new version, name the class in the "
-                + "lock's refresh. After the request's own bulk update or delete, refresh or detach the entity";
-        return new ObjectOptimisticLockingFailureException(name, entity.id, text, null);
+                + "whole request, or load the entity under the lock. To accept such a change, name the class in the "
+                + "lock's refresh. If the work does not use the entity, give the call lockOnly. After the request's "
+                + "own bulk update or delete, refresh or detach the entity";
+        return new ObjectOptimisticLockingFailureException(entity.persister.getEntityName(), entity.id, text, null);
+    }
+
+    /** Otherwise the next request would read the old values again. */
+    void evictFromSharedCache(HibernateEntity entity) {
+        EntityManagerFactory factory = session.getFactory();
+        factory.getCache()
+                .unwrap(org.hibernate.Cache.class)
+                .evictEntityData(entity.persister.getEntityName(), entity.id);
+    }
+
+    /** For an entity that differs from a row which may not be its own. */
+    static RuntimeException refuseGuess(HibernateEntity entity, String source) {
+        String text = entity + " was loaded before the lock " + source + ", and differs from the row with its id; "
+                + "if that is its row, name the class in refresh; otherwise detach it or give the call lockOnly";
+        return HoldfastException.of("HF_ETRANSACTION", text);
     }
 
     /** For the failure of a lock's own flush, which Spring does not translate. */
@@ -68,7 +81,7 @@ record HibernateVersions(SessionImplementor session, Refresh refresh) {
     static RuntimeException refuseUnknown(HibernateEntity entity, Plural plural, Throwable cause) {
         String text = "the collection " + plural.type().getRole() + " of " + entity + " differs from the database, and "
                 + "Holdfast cannot tell whether it is stale or filtered, because a native query has loaded it, or this "
-                + "version of Hibernate is unknown; load the collection under the lock";
+                + "version of Hibernate is unknown; load the collection under the lock, or give the call lockOnly";
         return HoldfastException.of("HF_ETRANSACTION", text, cause);
     }
 }

@@ -77,6 +77,7 @@ public final class Sessions {
     public static void clearQueryCaches() {
         if (SpringThread.canObserveEnd()) TransactionSynchronizationManager.registerSynchronization(GUARDED);
         if (Libraries.HAS_MYBATIS) MyBatisSessions.clearCaches();
+        if (Libraries.HAS_STATELESS) StatelessBypass.afterLock();
     }
 
     /** Sends the changes of entities that the commit would send. */
@@ -129,9 +130,15 @@ public final class Sessions {
         }
     }
 
-    /** Refuses a work that may have read from the second-level cache of MyBatis. */
+    /** Refuses a work that may have read from a second-level cache. */
     static void requireCacheBypass() {
         if (Libraries.HAS_MYBATIS) MyBatisSessions.requireCacheBypass();
+        if (Libraries.HAS_STATELESS) StatelessBypass.require();
+    }
+
+    /** Returns the bean, or a stand-in that reads past its second-level cache under a lock. */
+    public static Object withCacheBypass(Object bean) {
+        return Libraries.HAS_STATELESS ? StatelessBypass.around(bean) : bean;
     }
 
     /** Refuses a work that has changed entities outside its transaction. */
@@ -163,11 +170,9 @@ public final class Sessions {
     }
 
     private static boolean hasUnknown() {
-        int all = Libraries.HAS_SPRING_JPA
-                ? SpringThread.resources(EntityManagerHolder.class).size()
-                : 0;
-        int known = Libraries.HAS_RECENT_HIBERNATE ? HibernateSession.bound().size() : 0;
-        return all > known;
+        if (Libraries.HAS_RECENT_HIBERNATE) return HibernateSession.hasOtherProvider();
+        return Libraries.HAS_SPRING_JPA
+                && !SpringThread.resources(EntityManagerHolder.class).isEmpty();
     }
 
     /** Refuses a provider of JPA whose caches {@link #refresh} cannot reach, and a Spring that is too old. */

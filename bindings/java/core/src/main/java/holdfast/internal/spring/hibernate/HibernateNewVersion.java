@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: MIT
+package holdfast.internal.spring.hibernate;
+
+import java.util.List;
+import java.util.stream.IntStream;
+import org.hibernate.LockMode;
+import org.hibernate.engine.spi.EntityEntry;
+import org.hibernate.engine.spi.SessionImplementor;
+import org.hibernate.type.Type;
+
+/**
+ * An entity whose row has a new version that the lock has not named. It gets the new values, but the session keeps the
+ * old version, so a write fails as it would without the reload.
+ *
+ * <p>That must also hold for a write that repeats the rival's, such as a second "paid", which Hibernate would take for
+ * no change. Such a write shows only as another object in the attribute. So it does not show in a primitive, an enum,
+ * a null or a mutable value, and there the lock must fail.
+ *
+ * @param attributes those that the rival has changed
+ */
+record HibernateNewVersion(
+        SessionImplementor session, HibernateEntity entity, Object oldVersion, List<Integer> attributes) {
+    /** Returns null if a write might not show. */
+    static HibernateNewVersion of(SessionImplementor session, HibernateEntity entity, HibernateEntity copy) {
+        if (entity.isReadOnly() || entity.hasOldVersion()) return null;
+        Type[] types = entity.persister.getPropertyTypes();
+        HibernateValues values = new HibernateValues(session);
+        List<Integer> changed = IntStream.range(0, types.length)
+                .filter(i -> i != entity.versionAttribute())
+                .filter(i -> !values.isSame(types[i], entity.savedValues()[i], copy.savedValues()[i]))
+                .boxed()
+                .toList();
+        try (HibernateCopies copies = new HibernateCopies(session)) {
+            copies.read(List.of(entity));
+            HibernateEntity second = copies.of(entity);
+            if (second == null || !entity.isSameVersion(copy.version(), second.version())) return null;
+            if (!changed.stream().allMatch(i -> showsWrite(types[i], i, copy, second))) return null;
+        }
+        return new HibernateNewVersion(session, entity, entity.version(), changed);
+    }
+
+    /** Each load must give the attribute an object of its own, which stays until it is assigned. */
+    private static boolean showsWrite(Type type, int attribute, HibernateEntity copy, HibernateEntity second) {
+        if (type.isMutable() || type.isAssociationType() || type.isComponentType()) return false;
+        Object value = copy.values()[attribute];
+        return value == copy.values()[attribute] && value != second.values()[attribute];
+    }
+
+    /** Follows the reload. */
+    void forbidWrites() {
+        keepOldVersion(entity, oldVersion);
+        Object[] given = entity.values();
+        String problem = "its row has a new version; repeat the whole request, or load the entity under the lock. "
+                + "To accept a new version, name the class in the lock's refresh";
+        session.addEventListeners(new HibernateWriteCheck(entity, () -> isWritten(given), problem));
+    }
+
+    /** The program's own refresh, or a lock that names the class, accepts the new version. */
+    private boolean isWritten(Object[] given) {
+        if (!entity.isSameVersion(oldVersion, entity.version())) return false;
+        Object[] present = entity.values();
+        return attributes.stream().anyMatch(i -> present[i] != given[i]) || entity.dirtyAttributes().length > 0;
+    }
+
+    /** Hibernate checks an update, a deletion and a lock against the version in its entry, and not in the entity. */
+    static void keepOldVersion(HibernateEntity entity, Object oldVersion) {
+        EntityEntry entry = entity.entry();
+        LockMode mode = entry.getLockMode();
+        Object newVersion = entry.getVersion();
+        entry.forceLocked(entity.object, oldVersion);
+        entry.setLockMode(mode);
+        entry.getLoadedState()[entity.versionAttribute()] = newVersion;
+        entity.persister.setValue(entity.object, entity.versionAttribute(), newVersion);
+    }
+}
