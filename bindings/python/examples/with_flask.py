@@ -12,6 +12,7 @@ from flask_sqlalchemy import SQLAlchemy
 
 import holdfast
 
+holdfast.setup_sqlalchemy()
 app = Flask(__name__)
 app.config["SQLALCHEMY_DATABASE_URI"] = os.environ["DATABASE_URL"]
 db = SQLAlchemy(app)

@@ -21,7 +21,9 @@ STORES = os.environ.get("HF_STORES", "sqlite redis postgresql zookeeper mysql et
 
 
 def pytest_collection_finish():
-    """Otherwise each gc.collect() of a test would walk through all frameworks."""
+    """Without the freeze, each gc.collect() of a test would walk through all frameworks."""
+    if "sqlalchemy" in sys.modules:
+        holdfast.setup_sqlalchemy()
     gc.freeze()
 
 

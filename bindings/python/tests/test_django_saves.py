@@ -5,7 +5,7 @@ import pickle
 import subprocess
 import sys
 import uuid
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager, nullcontext, suppress
 from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 from functools import cache
@@ -92,6 +92,13 @@ def locked(bank, name):
     return block
 
 
+def through_pickle(item):
+    """These models are in no installed application, so pickle cannot find their class."""
+    copy = model().__new__(model())
+    copy.__setstate__(pickle.loads(pickle.dumps(item.__reduce__()[2])))
+    return copy
+
+
 def now():
     return datetime.now(UTC if settings.USE_TZ else None)
 
@@ -102,7 +109,7 @@ def test_a_save_that_would_undo_a_change_is_refused(items, locked, origin):
     item = items.bulk_create([model()(pk=1)])[0] if origin == "created in bulk" else items.create()
     item = item if origin.startswith("created") else items.get()
     if origin == "cached":
-        item._state = pickle.loads(pickle.dumps(item._state))
+        item = through_pickle(item)
     items.update(balance=70)
     item.balance -= 5
     for save in item.save, lambda: items.bulk_update([item], ["balance"]):
@@ -153,9 +160,9 @@ def test_a_retry_does_not_debit_twice(items, locked):
         item.save()
 
     item = items.create(balance=100)
-    with suppress(KeyError), locked():
+    with suppress(holdfast.SerializationFailure), locked():
         debit()
-        raise KeyError
+        raise holdfast.SerializationFailure("a conflict")
     with pytest.raises(holdfast.OutdatedObject, match="make it twice"), locked():
         debit()
     item.refresh_from_db()
@@ -213,9 +220,7 @@ def test_a_value_that_was_edited_in_place_is_checked(items, locked):
 @each_dialect
 def test_a_save_that_undoes_nothing_passes(items, locked):
     item = items.create(balance="7", price=Decimal("1.239"), parts={1: (2,)}, seen=now() - timedelta(days=1))
-    other = items.get()
-    other.seen = now()
-    other.save()
+    items.update(updated=now())
     item.seen = now()
     with locked():
         item.save()
@@ -249,26 +254,164 @@ def test_only_an_earlier_object_costs_a_query(bank, items, locked):
             assert len(queries) == count
 
 
-def test_the_check_needs_no_application_and_no_order_of_imports():
-    program = """
+@each_dialect
+def test_a_recent_time_is_no_exception(items, locked):
+    item = items.create(seen=now() - timedelta(days=1))
+    items.update(seen=now())
+    item.seen = now()
+    with pytest.raises(holdfast.OutdatedObject, match=r"Item.seen .* lock_only"), locked():
+        item.save()
+
+
+@each_dialect
+def test_a_pickle_has_only_the_objects_own_values(items):
+    item = items.get(pk=items.create(parts={"token": "secret"}).pk)
+    item.parts = {}
+    pickled = pickle.dumps(item.__reduce__()[2])
+    assert b"secret" not in pickled and b"holdfast" not in pickled
+
+
+@each_dialect
+def test_a_cached_object_may_be_changed_and_saved(items, locked):
+    item = through_pickle(items.get(pk=items.create().pk))
+    item.balance -= 5
+    with locked():
+        item.save()
+    assert items.get().balance == 95
+
+
+@each_dialect
+def test_a_field_that_was_fetched_for_all_peers_is_checked(items, locked):
+    items.bulk_create([model()(pk=1), model()(pk=2)])
+    first, second = items.defer("balance").fetch_mode(models.FETCH_PEERS)
+    assert first.balance == 100
+    items.update(balance=70)
+    with pytest.raises(holdfast.OutdatedObject, match=r"Item.balance"), locked():
+        second.save()
+
+
+@each_dialect
+def test_a_model_with_its_own_from_db_is_checked(bank, items, locked):
+    class Custom(model()):
+        class Meta:
+            proxy, app_label = True, uuid.uuid4().hex
+
+        @classmethod
+        def from_db(cls, db, field_names, values, **_):
+            instance = cls(*values)
+            instance._state.adding, instance._state.db = False, db
+            return instance
+
+    items.create()
+    with locked():
+        (item := Custom.objects.using(bank.db.alias).get()).save()
+    item = Custom.objects.using(bank.db.alias).get()
+    items.update(balance=70)
+    with pytest.raises(holdfast.OutdatedObject, match=r"Custom.balance"), locked():
+        item.save()
+
+
+# The program's own writes
+
+
+def own_update(items, item):
+    items.filter(pk=item.pk).update(balance=70)
+
+
+def own_claim(items, item):
+    items.filter(pk__in=[str(item.pk)]).filter(balance=100).update(balance=70)
+
+
+def own_save(items, item):
+    for _ in range(2):
+        other = items.get(pk=item.pk)
+        other.balance -= 15
+        other.save(update_fields=["balance"])
+
+
+@each_dialect
+@pytest.mark.parametrize("write", [own_update, own_claim, own_save])
+def test_a_write_under_the_same_lock_is_no_rivals(items, locked, write):
+    item = items.create()
+    with locked():
+        write(items, item)
+        item.balance = 5
+        item.save()
+    assert items.get().balance == 5
+
+
+@each_dialect
+@pytest.mark.parametrize("is_atomic", [False, True])
+def test_a_claim_before_the_lock_is_no_rivals(bank, items, locked, is_atomic):
+    item = items.create()
+    with bank.begun() if is_atomic else nullcontext():
+        own_claim(items, item)
+    with locked():
+        item.save()
+    assert items.get().balance == 100
+
+
+@each_dialect
+@pytest.mark.parametrize("write", [own_claim, own_save])
+def test_an_own_write_does_not_hide_a_rivals(bank, items, locked, write):
+    item = items.create()
+    bank.outside("UPDATE saved_item SET balance = 70")
+    with pytest.raises(holdfast.OutdatedObject, match=r"Item.balance"), locked():
+        write(items, item)
+        item.save()
+
+
+@each_dialect
+@pytest.mark.parametrize("case", ["rolled back", "another row", "an earlier lock"])
+def test_a_write_that_is_not_the_cause_does_not_count(bank, items, locked, case):
+    item, other = items.create(), items.create()
+    with suppress(KeyError), locked():
+        (own_save if case == "an earlier lock" else own_claim)(items, other if case == "another row" else item)
+        if case == "rolled back":
+            raise KeyError
+    bank.outside("UPDATE saved_item SET balance = 70")
+    with pytest.raises(holdfast.OutdatedObject, match=r"Item.balance"), locked():
+        item.save()
+
+
+@each_dialect
+def test_a_loop_may_count_its_attempts(items, locked):
+    item = items.create(balance=0)
+    for attempt in 1, 2:
+        with suppress(TimeoutError), locked():
+            item.balance = attempt
+            item.save()
+            if attempt == 1:
+                raise TimeoutError
+    assert items.get().balance == 2
+
+
+# These need a process of their own
+
+WITHOUT_THE_APP = """
 import holdfast, django
 from django.conf import settings
 settings.configure(DATABASES={"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": ":memory:"}})
 django.setup()
-from django.db import connection, transaction
+from django.db import connection, models, transaction
 from django.db.migrations.recorder import MigrationRecorder
 recorder = MigrationRecorder(connection)
 recorder.record_applied("app", "old")
-holdfast.install_guards(connection)
 row = recorder.migration_qs.get()
-recorder.migration_qs.update(name="new")
+print(hasattr(models.Model.from_db, "__wrapped__"), models.signals.pre_save.receivers)
+holdfast.install_guards(connection)
 with transaction.atomic():
     holdfast.lock_in(connection, "row")
+    recorder.migration_qs.get().save()
+    row.refresh_from_db(fields=["app"])
+    print("saved")
     row.save()"""
-    done = subprocess.run(
-        [sys.executable, "-c", program], capture_output=True, text=True, timeout=PATIENCE, check=False
-    )
-    assert "OutdatedObject: Migration.name has changed" in done.stderr
+
+
+def test_without_the_app_an_import_changes_nothing_and_an_earlier_object_is_refused():
+    command = [sys.executable, "-c", WITHOUT_THE_APP]
+    done = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE, check=False)
+    assert done.stdout == "False []\nsaved\n" and "add 'holdfast.django' to INSTALLED_APPS" in done.stderr
 
 
 GENERIC_RELATION = """
@@ -305,5 +448,4 @@ print(post.tags.count())
 
 
 def test_a_save_may_follow_the_add_of_a_generic_relation():
-    """It needs an installed application, and so a process of its own."""
     assert subprocess.check_output([sys.executable, "-B", "-c", GENERIC_RELATION], text=True, timeout=120) == "1\n"

@@ -393,7 +393,19 @@ def test_refresh_behind_a_router_that_sends_all_writes_here(bank, elsewhere, loc
     monkeypatch.setattr(router, "routers", [SimpleNamespace(db_for_write=lambda *_, **__: bank.db.alias)])
     assert verdicts(bank, elsewhere, local.lock(name), caplog) == ["refused"] * 2
     elsewhere.outside(f"UPDATE account SET balance = {bank.balance}")
+    assert verdicts(bank, elsewhere, local.lock(name), caplog) == ["refused"] * 2
+    elsewhere.db.settings_dict["TEST"] = {"MIRROR": bank.db.alias}
     assert verdicts(bank, elsewhere, local.lock(name), caplog) == ["passed"] * 2
+
+
+@only("sqlite3-django")
+def test_refresh_refuses_a_database_that_cannot_be_asked(bank, elsewhere, local, name, monkeypatch):
+    monkeypatch.setattr(router, "routers", [SimpleNamespace(db_for_write=lambda *_, **__: bank.db.alias)])
+    account = load(elsewhere)
+    elsewhere.db.close()
+    elsewhere.db.settings_dict["NAME"] = "missing/bank.db"
+    with pytest.raises(holdfast.TransactionError, match="MIRROR"):
+        local.lock(name).transaction(bank.db, refresh=[account])(add_one)(bank, account)
 
 
 @only("psycopg-django")

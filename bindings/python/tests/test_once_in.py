@@ -327,6 +327,7 @@ def test_the_session_of_a_test_behaves_as_in_production(bank, name):
 def test_the_first_request_of_a_process_commits(bank, imports):
     code = f"""
 import {imports}
+holdfast.setup_sqlalchemy()
 session = sqlalchemy.orm.Session(sqlalchemy.create_engine("sqlite:///bank.db"))
 session.scalar(sqlalchemy.select(1))
 with holdfast.once_in(session, "first"):

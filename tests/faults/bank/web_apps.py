@@ -86,6 +86,7 @@ FORMS = {
 
 
 def fastapi_app(deposit: Any, url: str, store: holdfast.Store) -> Any:
+    holdfast.setup_sqlalchemy()
     level = {} if deposit is fastapi_transaction else {"isolation_level": "READ COMMITTED"}
     engine = async_engine(url, "aiomysql" if url.startswith("mysql") else "asyncpg", **level)
     app = FastAPI()

@@ -12,6 +12,7 @@ These docstrings are the reference. The guide is docs/guide/python.md in Holdfas
 - `lock_in()` locks names in your own database until the open transaction ends, and needs no store.
 - `once()` and `once_in()` do work once, with a mark in the store or in your own database. `wait()` waits for the work
   of `once()`.
+- `setup_sqlalchemy()` belongs at the start of a program that uses SQLAlchemy.
 - `Store` opens a store by its URL, and inspects or breaks its locks.
 - `metrics()` returns this process's figures, which the module `holdfast.prometheus` gives to prometheus_client.
 - `PerCall` states the rules of decorators.
@@ -91,7 +92,7 @@ Limits
 # ruff: noqa: E402
 __import__("holdfast._libraries")  # -X lazy_imports=all would put off an import statement
 
-from . import _connection, _factory, _native, _sqlalchemy_events
+from . import _connection, _factory, _native
 from ._all import MultiLock
 from ._decorator import PerCall
 from ._errors import (
@@ -119,9 +120,9 @@ from ._errors import (
 )
 from ._factory import Options
 from ._follow import LockState
-from ._guards.checks import saves as _saves
 from ._guards.checks.escapes import allow_second_database
 from ._guards.doubt import is_in_doubt
+from ._guards.frameworks.sqlalchemy_events import setup_sqlalchemy
 from ._guards.schema import install_guards, install_guards_async, prune_guards, prune_guards_async
 from ._job import Job
 from ._lock import Lock
@@ -138,9 +139,6 @@ from ._transaction import Transaction
 __version__ = _native.VERSION
 
 default_store = Store(lazy=True)
-
-_sqlalchemy_events.listen()
-_saves.listen()
 
 
 def configure(
@@ -236,6 +234,7 @@ __all__ = [
     "prune_guards_async",
     "reader",
     "semaphore",
+    "setup_sqlalchemy",
     "writer",
 ]
 

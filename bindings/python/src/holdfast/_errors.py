@@ -86,14 +86,15 @@ class SerializationFailure(TransactionError):
 class OutdatedObject(TransactionError):
     """An object from before the lock conflicts with its row. Roll back, and repeat the work from its first read.
 
-    With SQLAlchemy, the call that locks raises it if a row has a new version and `refresh` does not name its object, if
-    a row is deleted, or if a value has changed both in the row and in the object. It is also a `StaleDataError` then.
-    A flush raises it if you have edited a collection or a mutable value that the lock had replaced.
-    With Django, `save()` and `bulk_update()` raise it under a lock if they would undo a change of the row. That check
-    costs one SELECT for each object from before the lock that `refresh` does not name.
+    With SQLAlchemy, the call that locks raises it if a value has changed both in the row and in the object, or if the
+    row of a named or changed object is deleted. Afterwards, any use of an object whose row is deleted raises it, and so
+    does the write of an object that has got a new version, unless `refresh` has named it. It is also a `StaleDataError`
+    then. A flush raises it if you have edited a collection or a mutable value that the lock had replaced.
+    With Django, `save()` and `bulk_update()` raise it under a lock if they would undo a rival's change, or if Holdfast
+    has not seen the object's load. That check costs one SELECT for each earlier object that `refresh` does not name.
 
-    Your own SQL can cause it too, so refresh the object after that. A time such as `last_seen`, which parallel requests
-    each set to the present, is no conflict.
+    Your own SQL can cause it too, so refresh the object after that. A time with `auto_now` or `onupdate` is no
+    conflict, and neither is an expression of SQL, such as `Now()` or `func.now()`.
     """
 
 

@@ -18,6 +18,7 @@ from ._caller import registered, runner
 from ._errors import Busy, Deadlock, Error, LockLost, TransactionError
 from ._grants import Grant, Target
 from ._guards.frameworks import open_transactions as transactions
+from ._guards.frameworks import sqlalchemy_events
 from ._guards.sql.statements import is_query, is_write
 from ._guards.state.joins import Joins
 from ._native import Claim
@@ -99,7 +100,7 @@ def watch(grant: Grant, follows_writes: Callable[[int], bool]) -> None:
     if (
         grant.uses is None
         and any(map(follows_writes, range(len(grant.targets))))
-        and (_watch_django() or "sqlalchemy" in sys.modules)
+        and (_watch_django() | _watch_sqlalchemy())
     ):
         grant.uses, grant.owner.plain_grant = set(), grant
         _watched.add(grant)
@@ -228,3 +229,14 @@ def _around_statement(
 ) -> object:
     note_statement(context["connection"], sql, transactions.OfDjango)
     return execute(sql, parameters, many, context)
+
+
+def _watch_sqlalchemy() -> bool:
+    if is_imported := "sqlalchemy" in sys.modules:
+        sqlalchemy_events.listen_to_engines()
+    return is_imported
+
+
+sqlalchemy_events.observers.append(
+    lambda connection, sql, _: note_statement(connection, sql, transactions.OfSQLAlchemy)
+)

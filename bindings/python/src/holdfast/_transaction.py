@@ -70,17 +70,17 @@ class Transaction[T]:
     - `on_commit` callbacks run after the commit and before the release. A callback's exception becomes the cause of
       `InDoubt`, and is never retried.
     - `refresh` calls `refresh_from_db()` on the guarded database, which also drops an object's prefetched sets. The
-      object must come from that database or from a copy of it. Holdfast recognises a copy by signs such as being
-      read-only or replicating. To declare one, add `"TEST": {"MIRROR": "default"}` to its entry in DATABASES, which
-      Holdfast reads in production too.
+      object must come from that database or from a copy of it. A copy has the same address, or its server says that it
+      is read-only or replicates. To declare any other, add `"TEST": {"MIRROR": "default"}` to its entry in DATABASES,
+      which Holdfast reads in production too.
 
     With SQLAlchemy:
 
+    - Call `setup_sqlalchemy()` before the program's first query.
     - Each call gives the session's objects the values that a new query would give them. That reads all of their rows,
       with one query for each class and two for each loaded relationship. So let a large batch lock all of its names in
       one call, or pass `lock_only=True` and name each object in `refresh`.
-    - A member whose row is deleted leaves its collection, unless it has a version or an unsaved change, or `refresh`
-      names it. Any later use of that member fails.
+    - An object whose row is deleted leaves its collections, and keeps only its key. See `OutdatedObject`.
     - A read goes to the guarded database, even if `get_bind()` prefers a replica.
     - The session's `before_commit` hooks and its last flush are a part of the block, so they may write to protected
       tables. A listener for the connection's event `commit` runs too late for a protected table of MySQL, and costs two

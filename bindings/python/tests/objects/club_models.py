@@ -50,6 +50,7 @@ class Member(Base):
     __tablename__ = "club_member"
     points: Mapped[int] = mapped_column(default=0)
     seen: Mapped[datetime | None] = mapped_column(default=datetime(2020, 1, 1))
+    updated: Mapped[datetime] = mapped_column(nullable=True, onupdate=datetime.now)
     notes = mapped_column(JSON, default=dict)
     tags = mapped_column(MutableDict.as_mutable(JSON), default=dict)
     seat = composite(Seat, mapped_column("line", default=1), mapped_column("place", default=1))

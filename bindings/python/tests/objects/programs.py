@@ -77,6 +77,7 @@ def _preparation(random, *wallets):
     loads = [("load_wallet", pk, random.choice(("plain", "selectin"))) for pk in wallets]
     loads += [("load_cart", random.choice(CARTS)), ("load_order",), ("load_user",)]
     steps = random.sample(loads, random.randint(2, len(loads)))
+    steps += [("arrange_cart", random.choice(("sort", "pick")))] * (random.random() < 0.25)
     return steps + [("check_order",)] * (("load_order",) in steps)
 
 

@@ -9,6 +9,7 @@ from datetime import datetime
 from shop_models import CART, Line, Order, User, Wallet
 from sqlalchemy import select
 from sqlalchemy.orm import contains_eager, joinedload, selectinload, with_loader_criteria
+from sqlalchemy.orm.attributes import set_committed_value
 
 import holdfast
 
@@ -58,6 +59,14 @@ class Steps:
     async def load_cart(self, how):
         self.objects["cart"] = await self.query(LOADS[how], CART)
 
+    async def arrange_cart(self, how):
+        """Neither changes a row."""
+        cart = await self.find("cart")
+        if how == "sort":
+            cart.lines.sort(key=lambda line: -line.id)
+        else:
+            set_committed_value(cart, "lines", cart.lines[1:])
+
     async def load_order(self):
         await self.find("order")
 
@@ -73,7 +82,7 @@ class Steps:
 
     async def use(self, name):
         if name == "cart" and name in self.objects:
-            await self.sum_lines(name)
+            self.answer.append([(line.id, line.cents) for line in self.objects[name].lines])
         elif name in self.objects:
             self.answer.append(getattr(self.objects[name], {"user": "points", "order": "state"}.get(name, "balance")))
 

@@ -23,7 +23,7 @@ from sqlalchemy.orm import (
     with_expression,
     with_loader_criteria,
 )
-from sqlalchemy.orm.attributes import flag_modified
+from sqlalchemy.orm.attributes import flag_modified, set_committed_value
 from steps import done
 
 import holdfast
@@ -131,13 +131,13 @@ async def test_the_user_of_a_request_is_current_and_stays_readable(club):
     assert club.stored(Member.seat) == Seat(3, 2) and club.stored(Member.tags) == {"rival": 1, "mine": 1}
 
 
-@pytest.mark.parametrize(("own", "theirs", "passes"), [(0, -5, True), (-5, 0, True), (9**7, 9**6, False)])
+@pytest.mark.parametrize("column", ["seen", "updated"])
 @scene
-async def test_only_a_time_of_the_present_may_overwrite_a_rivals(club, own, theirs, passes):
+async def test_only_a_time_with_onupdate_may_overwrite_a_rivals(club, column):
     member, now = await club.member(), datetime.now().replace(microsecond=0)
-    member.seen = now + timedelta(seconds=own)
-    club.rival(f"UPDATE club_member SET seen = '{now + timedelta(seconds=theirs)}'")
-    with refused("Member.seen", not passes):
+    setattr(member, column, now)
+    club.rival(f"UPDATE club_member SET {column} = '{now - timedelta(seconds=5)}'")
+    with refused("Member.seen .* func.now", column == "seen"):
         await club.lock()
 
 
@@ -250,17 +250,52 @@ async def test_a_new_version_is_a_conflict_unless_its_object_is_named(club, is_n
     assert club.rival("SELECT uses FROM club_ticket") == 1 + is_named
 
 
-@pytest.mark.parametrize("use", ["read", "named", "named and expired", "deleted"])
+@pytest.mark.parametrize("cure", [None, "refresh", "expire", "a lock that names it"])
 @scene
-async def test_a_deleted_row_is_a_conflict(club, use):
+async def test_a_new_version_fails_its_write_until_the_program_has_loaded_it(club, cure):
+    ticket = await club.get(Ticket, 1)
+    club.rival("UPDATE club_ticket SET uses = 1, version = 2")
+    for _ in range(2):
+        await club.lock()
+        await club.commit()
+    assert ticket.uses == 1
+    if cure:
+        await {"refresh": club.refresh, "expire": club.expire}.get(cure, club.lock)(ticket)
+    await club.delete(ticket)
+    with refused("new version", not cure):
+        await club.commit()
+
+
+@pytest.mark.parametrize("use", ["changed", "named", "named and expired", "deleted"])
+@scene
+async def test_a_deleted_row_fails_the_lock_of_work_that_uses_it(club, use):
     fee = await club.get(Fee, 1)
     club.rival("DELETE FROM club_fee")
     if use == "deleted":
         await club.delete(fee)
+    elif use == "changed":
+        fee.cents = 5
     elif "expired" in use:
         await club.expire(fee)
     with refused(r"Fee \(key 1\) .* deleted"):
         await club.lock(*[fee] * ("named" in use))
+
+
+@pytest.mark.parametrize("use", ["read", "changed", "deleted", "sought"])
+@scene
+async def test_otherwise_it_fails_only_a_later_use(club, use):
+    fee = await club.get(Fee, 1)
+    club.rival("DELETE FROM club_fee")
+    for _ in range(2):
+        await club.lock()
+    with refused(r"Fee \(key 1\) .* deleted.* lock_only", use != "sought"):
+        if use == "sought":
+            assert await club.get(Fee, fee.id) is None
+        elif use == "deleted":
+            await club.delete(fee)
+        else:
+            fee.cents = fee.cents if use == "read" else 5
+        await club.commit()
 
 
 @scene
@@ -383,3 +418,22 @@ async def test_a_query_that_no_longer_finds_its_object_is_a_conflict_after_a_riv
     setattr(member.fees[0], "paid", True) if is_own else club.rival("UPDATE club_fee SET paid = true")
     with refused("Member.fees", not is_own):
         await club.lock()
+
+
+@pytest.mark.parametrize("has_rival", [False, True])
+@scene
+async def test_a_sorted_list_keeps_its_order_unless_a_member_has_changed(club, has_rival):
+    member = await club.member(selectinload(Member.fees))
+    member.fees.sort(key=lambda fee: -fee.cents)
+    club.rival("UPDATE club_fee SET cents = 11 WHERE id = 1" if has_rival else "UPDATE club_member SET points = 1")
+    await club.lock()
+    assert cents(member) == ([11, 20] if has_rival else [20, 10])
+
+
+@scene
+async def test_a_collection_that_the_program_has_set_keeps_its_members(club):
+    member = await club.member(selectinload(Member.fees))
+    set_committed_value(member, "fees", member.fees[1:])
+    club.rival("UPDATE club_fee SET cents = cents + 1")
+    await club.lock()
+    assert cents(member) == [21]

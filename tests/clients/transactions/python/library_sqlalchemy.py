@@ -4,6 +4,7 @@
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager, suppress
 
+import holdfast
 from sqlalchemy import Connection, String, create_engine, event, make_url
 from sqlalchemy.orm import DeclarativeBase, Mapped, Session, mapped_column
 
@@ -23,6 +24,7 @@ class Library:
     db: Session
 
     def __init__(self, url: str, charset: str | None) -> None:
+        getattr(holdfast, "setup_sqlalchemy", lambda: None)()  # the last release lacks it
         address = make_url(url)
         options: dict[str, object]
         if address.drivername == "postgresql":

@@ -102,4 +102,5 @@ def database_of(db: Any, awaited: bool) -> tuple[Database, Call]:
     adapt, call = _adapter(db.__class__, awaited)
     database = adapt(db)
     require_dialect(database.dialect)
+    database.listen()
     return database, call

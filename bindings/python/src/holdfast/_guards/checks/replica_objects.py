@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 """Tells whether an object of Django has its row in the guarded database."""
 
+from contextlib import suppress
 from typing import Any, NoReturn
 
 from ..._errors import TransactionError
@@ -23,9 +24,8 @@ _SOURCES = {  # a replica returns a row
     "mariadb": "SELECT 1 FROM information_schema.global_status WHERE variable_name IN ('SLAVES_RUNNING', "
     "'WSREP_CLUSTER_SIZE') AND (variable_value > 0 OR @@gtid_slave_pos <> '')",
 }
-_SAMPLE = 20
 
-_routed: dict[object, bool] = {}  # whether a database behind a router seems to be a copy
+_copies: set[object] = set()  # pairs of databases. A replica must not be needed for each refresh
 
 
 def check_origin(instance: Any, guarded: Any) -> None:
@@ -36,11 +36,9 @@ def check_origin(instance: Any, guarded: Any) -> None:
 
     model = type(instance)
     home = router.db_for_write(model, instance=instance)
-    if home != guarded.alias:
-        if not _is_copy(connections[home], guarded):
-            _refuse(model.__name__, home, guarded.alias)
-    elif source in connections and not _is_routed_copy(model, connections[source], guarded):
-        _refuse(model.__name__, source, guarded.alias)
+    other = source if home == guarded.alias else home  # a router may send a shard's writes here too
+    if other in connections and not _is_known_copy(connections[other], guarded):
+        _refuse(model.__name__, other, guarded.alias)
 
 
 def _refuse(model: str, other: str, guarded: str) -> NoReturn:
@@ -51,22 +49,13 @@ def _refuse(model: str, other: str, guarded: str) -> NoReturn:
     )
 
 
-def _is_routed_copy(model: Any, other: Any, guarded: Any) -> bool:
-    """A router may send a shard's writes here too. Most are replicas, which must not be needed for each refresh."""
-    key = model, *((each.alias, each.settings_dict["NAME"]) for each in (other, guarded))
-    if not _routed.get(key):
-        try:
-            _routed[key] = _is_copy(other, guarded) or _shares_rows(model, other, guarded)
-        except Exception:  # it is down, or a test forbids its use
-            _routed.setdefault(key, True)
-    return _routed[key]
-
-
-def _shares_rows(model: Any, other: Any, guarded: Any) -> bool:
-    """A copy may lag, so half of its first rows suffice."""
-    rows = model._base_manager.order_by("pk").values_list()
-    theirs, ours = (list(rows.using(each.alias)[:_SAMPLE]) for each in (other, guarded))
-    return 2 * sum(row in ours for row in theirs) >= max(len(theirs), 1)
+def _is_known_copy(other: Any, guarded: Any) -> bool:
+    pair = tuple((each.alias, each.settings_dict["NAME"]) for each in (other, guarded))
+    if pair not in _copies:
+        with suppress(Exception):  # it is down, or a test forbids its use
+            if _is_copy(other, guarded):
+                _copies.add(pair)
+    return pair in _copies
 
 
 def _is_copy(other: Any, guarded: Any) -> bool:
@@ -98,14 +87,9 @@ def _is_read_only(connection: Any) -> bool:
 
 
 def _replicates(other: Any, guarded: Any) -> bool:
-    """MySQL answers for the whole server, and only to privileged users. Its silence must not refuse a replica."""
-    from django.db import DatabaseError
-
+    """MySQL answers for the whole server, and only to privileged users."""
     if other.vendor == "postgresql":
         return bool(first_row(other.cursor(), _SOURCES["postgresql"], ()))
     if other.vendor != "mysql" or other.settings_dict["NAME"] != guarded.settings_dict["NAME"]:
         return False
-    try:
-        return bool(first_row(other.cursor(), _SOURCES["mariadb" if other.mysql_is_mariadb else "mysql"], ()))
-    except DatabaseError:
-        return True
+    return bool(first_row(other.cursor(), _SOURCES["mariadb" if other.mysql_is_mariadb else "mysql"], ()))

@@ -10,7 +10,7 @@ from weakref import WeakMethod
 from ..support.replacing import replacing
 
 
-def _may_route(session: Any) -> bool:
+def may_route(session: Any) -> bool:
     from sqlalchemy.orm import Session
 
     return type(session).get_bind is not Session.get_bind and not session.connection_callable  # unlike one of shards
@@ -18,7 +18,7 @@ def _may_route(session: Any) -> bool:
 
 def keep_reads(session: Any, locked: Collection[object]) -> None:
     """From now on, the session reads each class from its writes' engine, whenever `locked` has that engine."""
-    if _may_route(session):
+    if may_route(session):
         method: Any = WeakMethod(type(session).get_bind.__get__(session))  # a cycle would delay the session's end
         session.get_bind = partial(_avoid_replica, lambda *args, **kwargs: method()(*args, **kwargs), locked)
 
@@ -26,7 +26,7 @@ def keep_reads(session: Any, locked: Collection[object]) -> None:
 @contextmanager
 def reading_where_locked(session: Any, engine: object) -> Iterator[None]:
     """Surround the reload of the session's objects."""
-    if _may_route(session):
+    if may_route(session):
         yield from replacing(session, {"get_bind": partial(_avoid_replica, session.get_bind, [engine])})
     else:
         yield

@@ -89,6 +89,10 @@ class Database(ABC):
         """A framework may take a connection for this."""
         return self.block_driver
 
+    def listen(self) -> None:
+        """Follow a framework from now on, if the program's set-up has not asked for that."""
+        return
+
     def in_transaction(self) -> Any:
         return not self.is_idle(may_ask=True)
 
@@ -107,6 +111,10 @@ class Database(ABC):
     def end_reading(self) -> bool:
         """End an implicit transaction that has only read, and return whether there was one."""
         return False
+
+    def advice_on_set_up(self) -> str:
+        """Return the end of a refusal's message, if Holdfast has missed the beginning of the open transaction."""
+        return ""
 
     def adopt(self) -> Any:
         """Let transaction() go on with the implicit transaction, if that has only read. Return whether it will."""
@@ -204,6 +212,14 @@ class Database(ABC):
     def load_ahead(self, objects: Sequence[object]) -> bool:
         """Like refresh(), before the lock. Return False after a conflict, which a reload under the lock must judge."""
         return False
+
+    def last_reload(self) -> int | None:
+        """Return the horizon of the last reload of all objects, or 0. Return None if the next one is cheap anyway."""
+        return None
+
+    def note_holders(self, has_had_holder: bool, horizon: int) -> None:
+        """Tell load_under_lock() whether its names have had a holder since that reload, and the present horizon."""
+        return
 
     def load_under_lock(self, objects: Sequence[object], digests: Sequence[str], has_loaded: bool) -> None:
         """Like refresh(), after a transaction lock. Changes that were made under the same lock must not vanish."""

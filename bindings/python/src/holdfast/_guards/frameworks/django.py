@@ -20,7 +20,7 @@ from ..state.ended_early import refuse_lost, refuse_silent_rollback
 from ..state.joins import Joins
 from ..state.permission import Line, Permission
 from ..support.blocking import complete
-from . import permission_hooks
+from . import django_hooks, permission_hooks
 
 _ENDS = ("commit", "rollback", "close")
 _SAVEPOINT_ENDS = ("savepoint_commit", "savepoint_rollback")
@@ -80,6 +80,9 @@ class Django(Database):
         self._connection = connection
         self.identity = id(connection)
         self.dialect = connection.vendor
+
+    def listen(self) -> None:
+        django_hooks.listen()
 
     def driver(self) -> Driver:
         self._connection.ensure_connection()

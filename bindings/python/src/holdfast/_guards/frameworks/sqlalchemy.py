@@ -26,7 +26,7 @@ from ..state.joins import Joins, replacing_ends
 from ..state.permission import Line, Permission
 from ..support.blocking import complete
 from ..support.replacing import Around, replacing
-from . import permission_hooks
+from . import permission_hooks, sqlalchemy_events
 from .sqlalchemy_binds import commit_last
 from .sqlalchemy_hooks import checking_connection_hooks, run_session_hooks, skipping_session_hooks
 
@@ -231,6 +231,7 @@ class SQLAlchemyConnection(Database):
     pool: Any
     _block: Any  # the transaction or savepoint of the block
     _block_connection: Any
+    _has_had_holder = True  # whether the lock's names may have had one since the last reload
 
     def __init__(self, source: Any) -> None:
         self._source = source
@@ -242,6 +243,9 @@ class SQLAlchemyConnection(Database):
         self.is_async = dialect.is_async
         self._is_asyncpg = dialect.driver == "asyncpg"
         self.placeholder = "?" if self.dialect == "sqlite" else None if "numeric" in dialect.paramstyle else "%s"
+
+    def listen(self) -> None:
+        sqlalchemy_events.listen()
 
     def _bind(self) -> Any:
         return self._source
@@ -261,6 +265,9 @@ class SQLAlchemyConnection(Database):
     def is_implicit(self) -> bool:
         owners = [session for session in sessions_of(self._source) if _commits(session, self._source)]
         return history.of(self._source).is_implicit or any(map(_has_autobegun, owners))
+
+    def advice_on_set_up(self) -> str:
+        return history.advice(self._source)
 
     def end_reading(self) -> bool:
         past = history.of(self._source)
@@ -436,8 +443,8 @@ class SQLAlchemyConnection(Database):
         return sessions_with_objects(self._source)
 
     def can_load_ahead(self, objects: Sequence[object]) -> bool:
-        sessions = [] if self.lock_only else self._sessions_with_objects()
-        if not (objects or any(_objects().renewing.earlier_objects(session) for session in sessions)):
+        sessions = self._sessions_with_objects()
+        if not (objects or any(_objects().renewing.earlier_objects(each, self._extent()) for each in sessions)):
             return False
         return history.repeats_reads(self._connection()) and bool(_wait_for(self.driver().is_idle(may_ask=True)))
 
@@ -455,9 +462,13 @@ class SQLAlchemyConnection(Database):
     def load_under_join(self, objects: Sequence[object], stamps: Sequence[str], has_loaded: bool) -> None:
         self.load_under_lock(objects, stamps, has_loaded)
 
+    def _extent(self) -> Any:
+        extents = _objects().renewing.Extent
+        return extents.NAMED if self.lock_only else extents.ALL if self._has_had_holder else extents.USED
+
     def _renew(self, session: Any, objects: Sequence[object], **options: bool) -> None:
         with session_routing.reading_where_locked(session, self._connection().engine):
-            _objects().renewing.renew(session, objects, self.lock_only, **options)
+            _objects().renewing.renew(session, objects, self._extent(), **options)
 
     def cancel_lock(self) -> None:
         self._source.get_transaction().close()
@@ -499,6 +510,7 @@ class SQLAlchemyConnection(Database):
 
 class SQLAlchemySession(SQLAlchemyConnection):
     _has_begun = _has_run_hooks = False
+    _horizon = 0  # of the reload that follows
     _connected: Any = None  # the Connection
     _connected_in: Any = None  # the transaction or savepoint that has provided it
 
@@ -582,6 +594,14 @@ class SQLAlchemySession(SQLAlchemyConnection):
         self.begin_join()
         return self._has_begun
 
+    def advice_on_set_up(self) -> str:
+        transaction = self._source.get_transaction()
+        return (
+            max((history.advice(each) for each, *_ in transaction._connections.values()), default="")
+            if transaction
+            else ""
+        )
+
     def sessions(self) -> Iterator[Any]:
         yield self._source
 
@@ -593,9 +613,20 @@ class SQLAlchemySession(SQLAlchemyConnection):
 
     def load_under_lock(self, objects: Sequence[object], digests: Sequence[str], has_loaded: bool) -> None:
         if has_loaded:
-            _objects().renewing.flush_if_due(self._source, objects, self.lock_only)
+            _objects().renewing.flush_if_due(self._source, objects, self._extent())
         else:
             self._renew(self._source, objects, may_flush=True)
+        if self._horizon and self._has_had_holder and not _objects().renewing.is_flushing(self._source):
+            _objects().reloads.note(self._source, self._horizon)
+
+    def last_reload(self) -> int | None:
+        if self.lock_only or session_routing.may_route(self._source):  # a replica may have answered since
+            return None
+        horizon: int | None = _objects().reloads.horizon_of(self._source)
+        return horizon
+
+    def note_holders(self, has_had_holder: bool, horizon: int) -> None:
+        self._has_had_holder, self._horizon = has_had_holder, horizon
 
     def has_changes(self) -> bool:
         return not self._source._is_clean()

@@ -3,16 +3,19 @@
 
     renewing.py    the steps; start here
     conflicts.py   compares objects with their rows
-    filters.py     repeats the query of a relationship; only this file uses private members of SQLAlchemy
+    outdated.py    fails the work that uses an object whose row has a new version, or is gone
+    filters.py     repeats the query of a relationship
+    origins.py     remembers from which schema and bind an object was loaded
+    reloads.py     remembers a session's last reload, which may spare the next one
     replaced.py    refuses an edit of a value that a lock has replaced
     values.py      remembers the values that objects have loaded
+    events.py      tells these parts of each load and each write
 
 They all import SQLAlchemy's ORM, and listen to it from the import of this package on.
 """
 
-from . import filters, renewing, replaced, values
+from . import events, reloads, renewing, values
 
-values.listen()
-filters.listen()
-renewing.listen()
-replaced.listen()
+__all__ = ["reloads", "renewing", "values"]
+
+events.listen()

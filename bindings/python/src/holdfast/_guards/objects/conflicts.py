@@ -3,58 +3,41 @@
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
+from datetime import datetime
 from functools import lru_cache
-from typing import Any, NoReturn
+from typing import Any
 
 from sqlalchemy import cast, literal, select, types
-from sqlalchemy.orm.exc import StaleDataError
 from sqlalchemy.orm.interfaces import MANYTOONE
 
-from ..._errors import OutdatedObject
-from ..support.values import are_equal, is_time_of_visit
-from . import filters, values
+from ..support.values import are_equal
+from . import filters, origins, outdated, values
+from .origins import connection_of
+from .outdated import refuse, version_name
 
-UNSAVED = "has an unsaved change, and has changed in the database too; make that change after the lock"
+UNSAVED = (
+    "has an unsaved change, and has changed in the database too; make that change after the lock, or assign an "
+    "expression of SQL such as func.now()"
+)
+_OTHER_BIND = "was loaded through another bind, and differs from its row in the session's own; load it after the lock"
 
 Differences = dict[Any, dict[str, object] | None]  # by state: the row's values that are new, or None if it is gone
-
-
-class Conflict(OutdatedObject, StaleDataError):  # type: ignore[misc]
-    """Programs already catch SQLAlchemy's own exception for a new version and for a deleted row."""
-
-
-def refuse(state: Any, problem: str, name: str = "") -> NoReturn:
-    subject = ".".join(filter(None, (state.class_.__name__, name)))
-    raise Conflict(
-        f"{subject} (key {', '.join(map(repr, state.identity))}) {problem}. Roll back, and repeat the work from its "
-        "first read. If the cause is your own SQL, call session.refresh() or session.expunge() after that SQL. If "
-        "the work does not depend on this object, pass lock_only=True"
-    )
 
 
 def batches(pairs: Iterable[tuple[Any, Any]]) -> Iterator[tuple[Any, list[Any]]]:
     """Yield the states that can share a query. Each comes with its kind, which must be the same for all of them."""
     groups = defaultdict(list)
     for kind, state in pairs:
-        groups[kind, state.mapper, state.identity_token].append(state)
+        groups[kind, state.mapper, state.identity_token, origins.of(state)].append(state)
     for (kind, *_), states in groups.items():
         size = 10_000 if len(states[0].identity) == 1 else 1000  # below each server's limits
         yield from ((kind, states[start : start + size]) for start in range(0, len(states), size))
-
-
-def _connection_of(session: Any, state: Any) -> Any:
-    shard = {} if state.identity_token is None else {"shard_id": state.identity_token}
-    return session.connection(bind_arguments={"mapper": state.mapper, **shard})
 
 
 @lru_cache(maxsize=1024)
 def column_names(mapper: Any) -> list[str]:
     key = [each.key for each in filters.key_of(mapper)]
     return [each.key for each in mapper.column_attrs if each.key not in key and not filters.is_expression(each)]
-
-
-def version_name(mapper: Any) -> str | None:
-    return None if mapper.version_id_col is None else mapper.get_property_by_column(mapper.version_id_col).key
 
 
 def find(session: Any, states: Sequence[Any]) -> Differences:
@@ -64,8 +47,7 @@ def find(session: Any, states: Sequence[Any]) -> Differences:
         mapper, loaded = group[0].mapper, {name for state in group for name in (*state.dict, *values.copies(state))}
         key, names = filters.key_of(mapper), [name for name in column_names(mapper) if name in loaded]
         query = select(*key, *(getattr(mapper.class_, name) for name in names)).select_from(mapper)
-        result = _connection_of(session, group[0]).execute(query.where(filters.is_among(key, group)))
-        rows = {row[: len(key)]: row[len(key) :] for row in result.all()}
+        rows = {row[: len(key)]: row[len(key) :] for row in _rows_of(session, group, query, key)}
         for state in group:
             if (row := rows.get(state.identity)) is None:
                 row = _row_by_key(session, state, query, key)
@@ -74,10 +56,15 @@ def find(session: Any, states: Sequence[Any]) -> Differences:
     return found
 
 
+def _rows_of(session: Any, states: list[Any], query: Any, key: list[Any]) -> Any:
+    connection, options = connection_of(session, states[0]), origins.options_for(session, states[0])
+    query = query.where(filters.is_among(key, states))
+    return (connection.execute(query, execution_options=options) if options else connection.execute(query)).all()
+
+
 def _row_by_key(session: Any, state: Any, query: Any, key: list[Any]) -> Any:
     """A key that the program has assigned may differ from its stored form, as a string does from a UUID."""
-    row = _connection_of(session, state).execute(query.where(filters.is_among(key, [state]))).first()
-    return row and row[len(key) :]
+    return next((row[len(key) :] for row in _rows_of(session, [state], query, key)), None)
 
 
 def _new_values(state: Any, names: list[str], row: tuple[object, ...]) -> dict[str, object]:
@@ -96,16 +83,35 @@ def unsaved_columns(state: Any) -> set[str]:
     return names | {name for name, copy in values.copies(state).items() if not are_equal(copy(), state.dict.get(name))}
 
 
-def check(session: Any, state: Any, new: dict[str, object], is_named: bool) -> None:
-    """Raise for a new version, and for an unsaved change that would overwrite a rival's."""
+def has_unsaved_columns(state: Any) -> bool:
+    return not unsaved_columns(state).isdisjoint(state.mapper.column_attrs.keys())
+
+
+def judge(session: Any, state: Any, new: dict[str, object] | None, is_named: bool) -> str | None:
+    """Raise if the work is known to conflict with the row. Otherwise return why a later write would."""
+    if not is_named and origins.has_other_bind(session, state):
+        refuse(state, _OTHER_BIND)
+    is_deleted = state.object in session.deleted
+    if new is None:
+        if is_named or is_deleted or state.modified:
+            refuse(state, outdated.DELETED)
+        return outdated.DELETED
     version = version_name(state.mapper)
-    if version in new and not is_named and not _is_same(session, state, version, new[version]):
-        refuse(state, "has a new version; if the work checks that object only after the lock, pass it as refresh=[...]")
+    has_new_version = version in new and not is_named and not _is_same(session, state, version, new[version])
+    if has_new_version and (is_deleted or has_unsaved_columns(state)):
+        refuse(state, outdated.NEW_VERSION)
     for name in sorted(unsaved_columns(state).intersection(new)):
-        own = state.dict.get(name)
-        is_blind = hasattr(own, "compile") or is_time_of_visit(values.loaded_value(state, name), own, new[name])
-        if not is_blind and not _is_same(session, state, name, new[name]):
+        if not _is_blind(state, name) and not _is_same(session, state, name, new[name]):
             refuse(state, UNSAVED, name)
+    return outdated.NEW_VERSION if has_new_version else outdated.problem_of(state)
+
+
+def _is_blind(state: Any, name: str) -> bool:
+    """Return whether the change cannot build on the loaded value. Each update overwrites a time with `onupdate`."""
+    own = state.dict.get(name)
+    return hasattr(own, "compile") or (
+        isinstance(own, datetime) and state.mapper.attrs[name].columns[0].onupdate is not None
+    )
 
 
 def _is_same(session: Any, state: Any, name: str, new: object) -> bool:
@@ -115,7 +121,7 @@ def _is_same(session: Any, state: Any, name: str, new: object) -> bool:
         return old.rstrip(" ") == new.rstrip(" ")
     if old is None:
         return False
-    connection, value = _connection_of(session, state), literal(old, kind)
+    connection, value = connection_of(session, state), literal(old, kind)
     return are_equal(connection.scalar(select(cast(value, kind) if _can_cast(connection, kind) else value)), new)
 
 

@@ -4,20 +4,21 @@
 SQLAlchemy forgets that filter, so it is noted at each load, through private members. Where they fail, it is UNKNOWN.
 """
 
+import sys
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from functools import cached_property, partial
 from typing import Any
 
-from sqlalchemy import event, tuple_
-from sqlalchemy.orm import Load, Mapper, Query, RelationshipProperty, lazyload, selectinload, util
-
-from ..checks.unflushed import all_sessions
+from sqlalchemy import tuple_
+from sqlalchemy.orm import Load, Query, RelationshipProperty, lazyload, selectinload, util
+from sqlalchemy.orm.attributes import set_committed_value
 
 _NOTES = "_holdfast_filters"  # an attribute of an object's state
 _JOINED = ("joined", False)
 _EAGER = (*_JOINED, "selectin", "subquery", "immediate")
 _NEVER = ("noload", None)
+_EVENT_DEPTH = 8  # more frames than lie between set_committed_value() and its event
 
 Path = tuple[Any, ...]  # the attributes that lead from a query's class to another one
 
@@ -46,15 +47,6 @@ class Filter:
 UNKNOWN, NEVER_LOADED, _NONE = Filter({}), Filter({}), Filter({})
 
 
-def listen() -> None:
-    event.listen(Mapper, "load", lambda state, context: _note(state, context, None, is_new=True), raw=True)
-    event.listen(Mapper, "refresh", _note, raw=True)
-    event.listen(Mapper, "expire", _forget, raw=True)
-    for session in all_sessions():  # Holdfast was imported after their queries
-        for state in session.identity_map.all_states():
-            note_again(state, {each.key: UNKNOWN for each in relationships_in(state)})
-
-
 def noted(state: Any) -> dict[str, Filter]:
     return getattr(state, _NOTES, {})
 
@@ -63,12 +55,32 @@ def note_again(state: Any, notes: dict[str, Filter]) -> None:
     setattr(state, _NOTES, notes)
 
 
-def _forget(state: Any, names: Any) -> None:
+def note_collection(state: Any, *_: object) -> None:
+    """No query can repeat what the program has given to set_committed_value(). Only the event's caller tells that."""
+    frame: Any = sys._getframe()
+    for _depth in range(_EVENT_DEPTH):
+        if not (frame := frame.f_back):
+            return
+        if frame.f_code is set_committed_value.__code__:
+            if frame.f_back.f_globals.get("__package__") != __package__:
+                note_again(state, {**noted(state), frame.f_locals["key"]: NEVER_LOADED})
+            return
+
+
+def note_unknown(state: Any) -> None:
+    note_again(state, {each.key: UNKNOWN for each in relationships_in(state)})
+
+
+def has_options(context: Any) -> bool:
+    return bool(getattr(context.query, "_with_options", True))
+
+
+def forget(state: Any, names: Any) -> None:
     if notes := noted(state):
         note_again(state, {} if names is None else {name: notes[name] for name in notes if name not in names})
 
 
-def _note(state: Any, context: Any, names: Any, is_new: bool = False) -> None:
+def note(state: Any, context: Any, names: Any, is_new: bool = False) -> None:
     if not hasattr(context, "session"):  # no query has loaded these values
         return
     try:
@@ -77,7 +89,7 @@ def _note(state: Any, context: Any, names: Any, is_new: bool = False) -> None:
         notes = dict.fromkeys(state.mapper.relationships.keys(), UNKNOWN)
     if names is not None:
         notes = {**noted(state), **{name: notes[name] for name in notes if name in names}}
-    if notes or not is_new:
+    if notes or noted(state):
         note_again(state, notes)
 
 

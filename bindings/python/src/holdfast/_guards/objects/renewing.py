@@ -1,21 +1,24 @@
 # SPDX-License-Identifier: MIT
 """Gives a session's objects the values of their rows, in place. Each query covers all objects of a class."""
 
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from contextlib import nullcontext, suppress
+from enum import Enum, auto
 from typing import Any
 from weakref import WeakKeyDictionary, WeakSet
 
-from sqlalchemy import event, inspect
+from sqlalchemy import inspect
 from sqlalchemy.exc import InvalidRequestError
-from sqlalchemy.orm import Mapper, Session, selectinload
+from sqlalchemy.orm import selectinload
 from sqlalchemy.orm.attributes import set_committed_value
 from sqlalchemy.orm.interfaces import MANYTOONE
 
-from . import conflicts, filters, replaced, values
-from .conflicts import Differences, batches, refuse
+from ..._errors import TransactionError
+from ..state.history import SET_UP
+from . import conflicts, filters, origins, outdated, replaced, values
+from .conflicts import Differences, batches
+from .outdated import OutdatedObject, refuse
 
-_DELETED = "has lost its row, which was deleted after the object was loaded"
 _UNREPEATABLE = (
     "may be out of date, and Holdfast cannot repeat the query that has loaded it, as with contains_eager() or this "
     "version of SQLAlchemy; load it after the lock"
@@ -26,43 +29,67 @@ _written: WeakKeyDictionary[Any, set[Any]] = WeakKeyDictionary()  # by session: 
 _unsettled: WeakKeyDictionary[Any, set[Any]] = WeakKeyDictionary()  # by transaction: those that a failed reload changed
 
 
-def earlier_objects(session: Any, named: Collection[Any] = ()) -> dict[Any, object]:
+class Extent(Enum):
+    """The objects that a lock reloads."""
+
+    NAMED = auto()  # only those in `refresh`
+    USED = auto()  # also those with unsaved changes
+    ALL = auto()
+
+
+def earlier_objects(session: Any, extent: Extent, named: Collection[Any] = ()) -> dict[Any, object]:
     """Return the objects that a lock must compare, by their states."""
-    states = [each for each in session.identity_map.all_states() if each in named or each.modified or not each.expired]
-    return _alive(session, states)
-
-
-def _alive(session: Any, states: Iterable[Any]) -> dict[Any, object]:
+    states: Iterable[Any] = [state for state in named if state.persistent]
+    if extent is Extent.USED:
+        states = *states, *map(inspect, (*session.dirty, *session.deleted))
+    elif extent is Extent.ALL:
+        states = (
+            each for each in session.identity_map.all_states() if each in named or each.modified or not each.expired
+        )
     written = _written.get(session, ())
     return {state: each for state in states if (each := state.object) is not None and state not in written}
 
 
 def renew(
-    session: Any, objects: Sequence[object], only_named: bool, may_flush: bool = False, is_replay: bool = False
+    session: Any, objects: Sequence[object], extent: Extent, may_flush: bool = False, is_replay: bool = False
 ) -> None:
     """`objects` may have new versions. The replay of a job writes nothing, so nothing conflicts with it."""
     named, transaction = {_attach(session, each) for each in objects}, session.get_transaction()
-    if only_named:
-        alive = _alive(session, [state for state in named if state.persistent])
-    else:
-        _added[transaction], alive = set(), earlier_objects(session, named)
-    if not alive and not may_flush:
-        return
+    if extent is not Extent.NAMED:
+        _added[transaction] = set()
+    alive = earlier_objects(session, extent, named)
+    _require_notes(alive, named)
     with session.no_autoflush:
         found = conflicts.find(session, list(alive))
-        if not is_replay:
-            _refuse_conflicts(session, alive, found, named)
+        problems = (
+            {} if is_replay else {each: conflicts.judge(session, each, found[each], each in named) for each in found}
+        )
         _load_columns(session, found, named.intersection(alive))
+    for state, problem in (problems | dict.fromkeys(named)).items():
+        outdated.mark(state, problem)
     if may_flush:
-        flush_if_due(session, objects, only_named)
-    gone = {state for state, new in found.items() if new is None}
+        flush_if_due(session, objects, extent)
+    gone = {state: alive[state] for state, new in found.items() if new is None}
     (changed := _unsettled.setdefault(transaction, set())).update(found)
-    if not _written.get(session):  # a query would find rows whose objects the flush has yet to register
-        with session.no_autoflush, suppress(conflicts.Conflict) if is_replay else nullcontext():
+    if not is_flushing(session):  # a query would find rows whose objects the flush has yet to register
+        with session.no_autoflush, suppress(OutdatedObject) if is_replay else nullcontext():
             _load_related(session, [state for state in alive if state.persistent and state not in gone], changed)
     changed.clear()
-    for state in () if is_replay else gone:
-        session.expire(alive[state])  # its next use fails, and get() returns None
+    if not is_replay:
+        outdated.mark_deleted(session, gone)
+
+
+def _require_notes(states: Iterable[Any], named: Collection[Any]) -> None:
+    """Without its note, an object may belong to another schema, or have an edit that its reload would discard."""
+    for state in states:
+        if origins.of(state) or state.expired:
+            continue
+        if state not in named:
+            raise TransactionError(
+                f"this session has a {state.class_.__name__} that Holdfast cannot reload, because it has not seen its "
+                f"query; {SET_UP}. If the work does not depend on such objects, pass lock_only=True"
+            )
+        filters.note_unknown(state)
 
 
 def _attach(session: Any, instance: object) -> Any:
@@ -74,10 +101,10 @@ def _attach(session: Any, instance: object) -> Any:
     return state
 
 
-def flush_if_due(session: Any, named: Sequence[object], only_named: bool) -> None:
+def flush_if_due(session: Any, named: Sequence[object], extent: Extent) -> None:
     """Flush as a query would. No second flush works inside a hook of the first, and only the message tells that."""
     is_due = session.autoflush or (named and any(map(session.is_modified, session.dirty)))
-    if not is_due or (only_named and not named):
+    if not is_due or (extent is Extent.NAMED and not named):
         return
     try:
         session.flush()
@@ -86,32 +113,13 @@ def flush_if_due(session: Any, named: Sequence[object], only_named: bool) -> Non
             raise
 
 
-def _refuse_conflicts(session: Any, states: Collection[Any], found: Differences, named: Collection[Any]) -> None:
-    """A deleted member only leaves its collection, unless the work is known to depend on it."""
-    gone = {state for state, new in found.items() if new is None}
-    unversioned = {state for state in gone if not conflicts.version_name(state.mapper)}
-    members = set(_members_among(unversioned, [state for state in states if state not in gone])) if gone else ()
-    for state, new in found.items():
-        if new is not None:
-            conflicts.check(session, state, new, state in named)
-        elif state not in members or state in named or state.modified or state.object in session.deleted:
-            refuse(state, _DELETED)
-
-
-def _members_among(states: set[Any], owners: list[Any]) -> Iterator[Any]:
-    loaded = [(owner, each) for owner in owners for each in filters.relationships_in(owner)]
-    children = [child for owner, each in loaded if each.direction is not MANYTOONE for child in _loaded(owner, each)]
-    if members := states.intersection(inspect(child) for child in children):
-        yield from members
-        yield from _members_among(states - members, list(members))
-
-
 def _load_columns(session: Any, found: Differences, named: Collection[Any]) -> None:
     """Only a query tells composites, mutable types and the application's listeners of the new values."""
     old = {state: sorted(new.keys() - conflicts.unsaved_columns(state)) for state, new in found.items() if new}
     for state in named:
         if state.expired and not state.modified and state not in found:
-            session.refresh(state.object)
+            with origins.visiting(session, state):
+                session.refresh(state.object)
             filters.note_first_options(state)
         elif found.get(state, {}) is not None:
             expired = state.expired_attributes.intersection(conflicts.column_names(state.mapper)) - state.dict.keys()
@@ -120,11 +128,12 @@ def _load_columns(session: Any, found: Differences, named: Collection[Any]) -> N
         for state in group:
             replaced.watch_columns(state, names)
             session.expire(state.object, names)
-        with filters.unloading(group):
-            filters.query_of(session, group, names).all()
-        for state in group:
-            if missing := [name for name in names if name not in state.dict]:  # a hook has hidden its row
-                session.refresh(state.object, missing)
+        with origins.visiting(session, group[0]):
+            with filters.unloading(group):
+                filters.query_of(session, group, names).all()
+            for state in group:
+                if missing := [name for name in names if name not in state.dict]:  # a hook has hidden its row
+                    session.refresh(state.object, missing)
 
 
 def _load_related(session: Any, states: list[Any], changed: Collection[Any]) -> None:
@@ -158,17 +167,27 @@ def _load_attribute(session: Any, states: list[Any], attribute: Any, changed: Co
     name, how = attribute.key, filters.filter_of(states[0], attribute)
     query = filters.prepare_query(session, states, attribute, how)
     is_known = query is not None and how is not filters.UNKNOWN
-    with filters.unloading(states, name):
+    with origins.visiting(session, states[0]) as is_abroad, filters.unloading(states, name):
         query() if query else filters.query_of(session, states).options(selectinload(attribute.class_attribute)).all()
         results = {state: state.dict[name] for state in states if name in state.dict}
     for state in states:
         if state not in results:  # its query no longer finds it, which may be a rival's doing
-            if state in changed or any(inspect(each, raiseerr=False) in changed for each in _loaded(state, attribute)):
+            if state in changed or _has_changed_member(state, attribute, changed):
                 refuse(state, _UNREPEATABLE, name)
         elif filters.is_expression(attribute):
             set_committed_value(state.object, name, results[state])
         else:
-            _replace(state, attribute, results[state], is_known)
+            is_repeated = is_known and (not is_abroad or _has_members_from_its_origin(state, attribute))
+            _replace(state, attribute, results[state], is_repeated, changed)
+
+
+def _has_changed_member(state: Any, attribute: Any, changed: Collection[Any]) -> bool:
+    return any(inspect(each, raiseerr=False) in changed for each in _loaded(state, attribute))
+
+
+def _has_members_from_its_origin(state: Any, relationship: Any) -> bool:
+    """A lazy load does not get the options of its object's query."""
+    return {origins.of(inspect(each)) for each in _loaded(state, relationship)} == {origins.of(state)}
 
 
 def _loaded(state: Any, relationship: Any) -> list[Any]:
@@ -182,44 +201,53 @@ def _has_new_key(old: Any, new: Any) -> bool:
     return isinstance(old, dict) and any(keys.get(id(member), key) != key for key, member in old.items())
 
 
-def _replace(state: Any, relationship: Any, value: Any, is_known: bool) -> None:
+def _replace(state: Any, relationship: Any, value: Any, is_known: bool, changed: Collection[Any]) -> None:
     name, old = relationship.key, _loaded(state, relationship)
     new = filters.members_of(value) if relationship.uselist else [] if value is None else [value]
     is_same, is_changed = set(map(id, old)) == set(map(id, new)), name in values.assigned(state)
     is_rekeyed = isinstance(value, dict) and _has_new_key(state.dict[name], value)
     if (is_rekeyed and is_changed) or (not is_same and (is_changed or not is_known)):
         refuse(state, conflicts.UNSAVED if is_known else _UNREPEATABLE, name)
-    is_reordered = relationship.order_by and isinstance(value, list) and list(map(id, old)) != list(map(id, new))
-    if not is_same or is_rekeyed or (is_reordered and is_known and not is_changed):
+    may_reorder = is_known and not is_changed and relationship.order_by and isinstance(value, list)
+    is_reordered = may_reorder and list(map(id, old)) != list(map(id, new))
+    has_cause = relationship.secondary is not None or _has_changed_member(state, relationship, changed)
+    if not is_same or is_rekeyed or (is_reordered and has_cause):  # otherwise the program has sorted the list itself
         if relationship.uselist:
             replaced.watch_collection(state, name, state.dict[name])
         set_committed_value(state.object, name, new if relationship.uselist else value)
 
 
-# Objects that come into a session after its lock, and locks inside a flush
+# Writes, objects that come into a session after its lock, and locks inside a flush
 
 
-def listen() -> None:
-    event.listen(Session, "detached_to_persistent", _note_added, raw=True)
-    for name in "before_update", "before_delete":
-        event.listen(Mapper, name, _check_added, raw=True)
-    for name in "after_insert", "after_update", "after_delete":
-        event.listen(Mapper, name, lambda _, __, state: _written.setdefault(state.session, set()).add(state), raw=True)
-    for name in "after_flush_postexec", "after_soft_rollback":
-        event.listen(Session, name, lambda session, _: _written.pop(session, None))
+def is_flushing(session: Any) -> bool:
+    return session in _written
 
 
-def _note_added(session: Any, state: Any) -> None:
+def note_written(state: Any) -> None:
+    _written.setdefault(state.session, set()).add(state)
+
+
+def note_end_of_flush(session: Any) -> None:
+    _written.pop(session, None)
+
+
+def note_added(session: Any, state: Any) -> None:
     """An async session cannot send a query here, so the object's first write is checked instead."""
     values.keep_copies(state, state.unmodified - values.copies(state).keys())  # pickle has left them out
     if (transaction := session.get_transaction()) and transaction in _added:
         _added[transaction].add(state)
-        if conflicts.unsaved_columns(state).intersection(state.mapper.column_attrs.keys()):
+        if conflicts.has_unsaved_columns(state):
             values.brought_changes.setdefault(session, WeakSet()).add(state)
 
 
-def _check_added(_mapper: object, _connection: object, state: Any) -> None:
+def check_write(state: Any, deletes: bool) -> None:
+    """An assignment counts even if the reload has given the object that value already."""
+    if (problem := outdated.problem_of(state)) and (deletes or conflicts.has_unsaved_columns(state)):
+        refuse(state, problem)
     session = state.session
-    if state in (added := _added.get(session.get_transaction(), set())):
-        _refuse_conflicts(session, [], conflicts.find(session, [state]), ())
+    if _added and state in (added := _added.get(session.get_transaction(), set())):
+        for new in conflicts.find(session, [state]).values():
+            if problem := conflicts.judge(session, state, new, is_named=False):
+                refuse(state, problem)
         added.discard(state)

@@ -5,19 +5,12 @@ from collections.abc import Callable, Collection
 from typing import Any
 from weakref import WeakKeyDictionary
 
-from sqlalchemy import event
-from sqlalchemy.orm import Session
-
 from ..._errors import OutdatedObject
 from ..support.values import CONSTANTS, are_equal, copy_of
 from . import filters
 
 _Watch = tuple[Any, str, Collection[str], Callable[[], bool]]  # state, attribute, what an edit marks, and its test
 _watches: WeakKeyDictionary[Any, list[_Watch]] = WeakKeyDictionary()  # by transaction
-
-
-def listen() -> None:
-    event.listen(Session, "before_flush", lambda session, *_: _refuse_edits(session))
 
 
 def watch_collection(state: Any, name: str, collection: Any) -> None:
@@ -48,7 +41,7 @@ def _watch(state: Any, name: str, marked: Collection[str], is_edited: Callable[[
         _watches.setdefault(transaction, []).append((state, name, marked, is_edited))
 
 
-def _refuse_edits(session: Any) -> None:
+def refuse_edits(session: Any) -> None:
     """An edit that leaves the attribute unmodified would not be saved without a lock either."""
     transaction = session.get_transaction()
     for state, name, marked, is_edited in _watches.get(transaction, ()) if transaction else ():

@@ -6,13 +6,12 @@ from functools import lru_cache
 from typing import Any
 from weakref import WeakKeyDictionary, WeakSet
 
-from sqlalchemy import event, inspect, types
-from sqlalchemy.orm import Mapper
+from sqlalchemy import inspect, types
 from sqlalchemy.orm.attributes import set_committed_value
 
 from ..._errors import TransactionError
 from ..support.values import CONSTANTS, are_equal, copy_of
-from . import filters, replaced
+from . import filters, outdated, reloads, replaced
 
 UNKNOWN = object()
 _COPIES = "_holdfast_copies"  # an attribute of an object's state
@@ -21,17 +20,8 @@ _MUTABLE_TYPES = (types.Indexable, types.TypeDecorator, types.UserDefinedType)
 brought_changes: WeakKeyDictionary[Any, WeakSet[Any]] = WeakKeyDictionary()  # by session: states that were detached
 
 
-def listen() -> None:
-    event.listen(Mapper, "load", lambda state, _: keep_copies(state), raw=True)
-    event.listen(Mapper, "refresh", lambda state, _, names: keep_copies(state, names), raw=True)
-    event.listen(Mapper, "refresh_flush", lambda state, _, names: keep_copies(state, names), raw=True)
-    event.listen(Mapper, "expire", keep_copies, raw=True)
-    event.listen(Mapper, "after_insert", _note_inserted, raw=True)
-    event.listen(Mapper, "after_update", lambda _, __, state: keep_copies(state, assigned(state)), raw=True)
-
-
 @lru_cache(maxsize=1024)
-def _mutable_columns(mapper: Any) -> list[str]:
+def mutable_columns(mapper: Any) -> list[str]:
     return [each.key for each in mapper.column_attrs if isinstance(each.columns[0].type, _MUTABLE_TYPES)]
 
 
@@ -42,13 +32,13 @@ def _copies_now(state: Any, names: Iterable[str]) -> dict[str, Any]:
 
 def keep_copies(state: Any, names: Collection[str] | None = None) -> None:
     """Note that these attributes agree with the row. A value such as JSON may later be changed in place."""
-    if (mutable := _mutable_columns(state.mapper)) or copies(state):
+    if (mutable := mutable_columns(state.mapper)) or copies(state):
         kept = {} if names is None else {name: copy for name, copy in copies(state).items() if name not in names}
         new = _copies_now(state, (name for name in mutable if names is None or name in names))
         setattr(state, _COPIES, {**kept, **{name: copy for name, copy in new.items() if copy}})
 
 
-def _note_inserted(_mapper: object, _connection: object, state: Any) -> None:
+def note_inserted(state: Any) -> None:
     """A column that has got no value is not loaded, but its attribute is None."""
     keep_copies(state)
     unset = set(state.mapper.column_attrs.keys()).difference(state.dict, state.expired_attributes)
@@ -90,6 +80,8 @@ class Snapshot:
                 "would lose; pass that object as refresh=[...], or change it after session.add()"
             )
         restored = [(state, state.object) for state in self._objects if state.expired and state.session is session]
+        if restored:
+            reloads.forget(session)
         for step in (_Saved.restore, _Saved.change_again) if for_work else (_Saved.restore,):
             for state, instance in restored:
                 if instance is not None:
@@ -103,8 +95,9 @@ class _Saved:
         self._values.update({each.key: _plain(each, values[each.key]) for each in filters.relationships_in(state)})
         self._collections = {each.key: values[each.key] for each in filters.relationships_in(state) if each.uselist}
         self._loaded = {name: state.attrs[name].history.non_added() for name in changed if name in self._values}
-        self._contents = _copies_now(state, _mutable_columns(mapper))
+        self._contents = _copies_now(state, mutable_columns(mapper))
         self._copies, self._filters = copies(state), filters.noted(state)
+        self._problem = outdated.problem_of(state)
 
     def _is_edited(self, name: str) -> bool:
         return bool((content := self._contents.get(name)) and not are_equal(content(), self._values[name]))
@@ -119,6 +112,7 @@ class _Saved:
                     set_committed_value(state.object, name, old)
         setattr(state, _COPIES, {name: copy for name, copy in self._copies.items() if not self._is_edited(name)})
         filters.note_again(state, self._filters)
+        outdated.mark(state, self._problem)
 
     def change_again(self, state: Any) -> None:
         """Only an assignment lets a type such as MutableDict watch its value."""

@@ -61,6 +61,10 @@ def note_start(connection: Any, *_: object) -> None:
         setattr(connection, _START, (counter, counter.total_changes))
 
 
+def has_seen_start(connection: object) -> bool:
+    return _START in vars(connection)
+
+
 def note_begin(connection: Any) -> None:
     """SQLite's count goes on after a commit."""
     if connection.dialect.name == "sqlite" and (start := vars(connection).get(_START)):

@@ -6,13 +6,14 @@ MySQL does not tell an ordinary account whether its transaction has written or l
 
 import sys
 from types import FrameType
-from typing import Any
+from typing import Any, cast
 
 from ..sql.statements import is_query, only_reads
 from . import bypass
 
 _ATTRIBUTE = "_holdfast_history"
 _CONNECTIONS = "sqlalchemy.engine.base"
+SET_UP = "call holdfast.setup_sqlalchemy() once at the program's start, before its first query"
 
 
 class History:
@@ -22,13 +23,23 @@ class History:
         self.has_only_read = self.has_only_read_since_savepoint = is_known
 
 
-def of(connection: object) -> History:
-    """Assume the worst of a transaction that has begun before Holdfast was imported."""
-    return vars(connection).get(_ATTRIBUTE) or History(is_implicit=True, is_known=False)
+def of(connection: Any) -> History:
+    """Assume the worst of a transaction that has begun before Holdfast listened, but trust a with statement."""
+    if history := vars(connection).get(_ATTRIBUTE):
+        return cast(History, history)
+    return History(not getattr(connection.get_transaction(), "_trans_subject", None), is_known=False)
+
+
+def advice(connection: Any) -> str:
+    """Return the end of a message that refuses this connection's transaction."""
+    if bypass.has_seen_start(connection):
+        return ""
+    return f". Holdfast has not seen this transaction's first statements; if they have only read, {SET_UP}"
 
 
 def note_begin(connection: object) -> None:
     setattr(connection, _ATTRIBUTE, History(_is_autobegin(sys._getframe())))
+    bypass.note_begin(connection)
 
 
 def note_twophase(connection: object, _xid: object) -> None:

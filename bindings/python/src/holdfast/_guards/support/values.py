@@ -5,14 +5,13 @@ import pickle
 from collections.abc import Callable
 from contextlib import suppress
 from copy import deepcopy
-from datetime import UTC, date, datetime, time, timedelta
+from datetime import date, datetime, time, timedelta
 from decimal import Decimal
 from functools import partial
 from typing import Any
 from uuid import UUID
 
 CONSTANTS = {type(None), bool, int, float, Decimal, str, bytes, date, time, datetime, timedelta, UUID}
-_RECENT = timedelta(minutes=1)
 
 
 def copy_of(value: object) -> Callable[[], object] | None:
@@ -41,13 +40,3 @@ def _have_same_booleans(one: Any, other: Any) -> bool:
     if isinstance(one, list):
         return all(map(_have_same_booleans, one, other))
     return isinstance(one, bool) == isinstance(other, bool)
-
-
-def is_time_of_visit(loaded: object, own: object, stored: object) -> bool:
-    """Parallel requests of one user each set a column such as last_seen, and none of them builds on its old value."""
-    if not (isinstance(loaded, datetime) and isinstance(own, datetime) and isinstance(stored, datetime)):
-        return False
-    own, stored = (each.astimezone(UTC) if each.tzinfo else each for each in (own, stored))
-    own, stored = own.replace(tzinfo=None), stored.replace(tzinfo=None)
-    clocks = datetime.now(), datetime.now(UTC).replace(tzinfo=None)
-    return any(stored < now + _RECENT and own > min(stored, now - _RECENT) for now in clocks)

@@ -35,7 +35,7 @@ from ..sql.mysql_tags import AFTER_WORK, BEFORE_COMMIT, NO_PROOF, begin_work, ne
 from ..sql.statements import statement
 from ..state import bypass
 from ..state.permission import Entry, Line, Permission
-from . import ahead
+from . import ahead, holders
 from .outcomes import count_refusal
 from .steps import LOOKS_LATER, Flow, digest_in
 
@@ -176,7 +176,10 @@ class Locking:
             flow.meter.begin_wait(self, self._names)
         send = partial(self._send, permission, stamps, for_block)
         try:
-            await ahead.load_and_lock(flow, self._digests, send, self.leave)
+            if self._database.dialect == "postgresql":
+                await holders.lock_and_ask(flow, self._digests, send)
+            else:
+                await ahead.load_and_lock(flow, self._digests, send, self.leave)
         except Exception as error:
             if await self._may_start_over(error):
                 return False

@@ -272,7 +272,7 @@ class OnceInDatabase[Job: Outcome](_OfJob[Job]):
         if (isinstance(database, DriverState) and flow.enclosing()) or not await flow.call(database.is_implicit):
             return True
         if not await flow.call(database.adopt):
-            raise TransactionError(_IMPLICIT)
+            raise TransactionError(_IMPLICIT + flow.advice_on_set_up)
         return False
 
     async def _begin(self) -> None:

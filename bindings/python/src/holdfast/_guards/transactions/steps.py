@@ -92,6 +92,7 @@ class Flow:
     snapshot: Any = None  # the values that the objects had before the call
     stamps: Sequence[str] = ()  # those that the block has guarded
     has_loaded = False  # whether the objects were reloaded ahead of the lock, and are still current
+    advice_on_set_up = ""  # for the refusal of a transaction that end_reading() has left open
     has_begun_block = False
     is_nested = False  # whether the block is a savepoint in a transaction that was already open
     has_lost_lock = False  # at its rollback
@@ -135,11 +136,12 @@ class Flow:
 
     async def require_idle(self, may_ask: bool, advice: str = _ADVICE) -> None:
         if not await self.call(self.database.is_idle, may_ask):
-            refuse_open(advice)
+            refuse_open(advice + self.advice_on_set_up)
 
     async def end_reading(self) -> None:
         """End a transaction that a read has begun, such as that of a login."""
-        await self.call(self.database.end_reading)
+        if not await self.call(self.database.end_reading):
+            self.advice_on_set_up = await self.call(self.database.advice_on_set_up)
 
     def keeping_alive(self) -> KeepAlive:
         """Surround the wait for a store's lock with this."""

@@ -1,0 +1,86 @@
+# SPDX-License-Identifier: MIT
+"""The listeners for SQLAlchemy's ORM. Each loaded row pays for one of them, so the parts of this folder share it."""
+
+from typing import Any
+
+from sqlalchemy import event
+from sqlalchemy.orm import Mapper, QueryableAttribute, Session
+
+from . import filters, origins, outdated, reloads, renewing, replaced, values
+
+
+def listen() -> None:
+    of_objects = {
+        "load": _note_load,
+        "refresh": _note_refresh,
+        "refresh_flush": lambda state, _, names: values.keep_copies(state, names),
+        "expire": _note_expiry,
+        "before_update": lambda _, __, state: renewing.check_write(state, deletes=False),
+        "before_delete": lambda _, __, state: renewing.check_write(state, deletes=True),
+        "after_insert": _note_insert,
+        "after_update": _note_update,
+        "after_delete": lambda _, __, state: renewing.note_written(state),
+    }
+    for name, listener in of_objects.items():
+        event.listen(Mapper, name, listener, raw=True)
+    event.listen(QueryableAttribute, "init_collection", filters.note_collection, raw=True)
+    event.listen(Session, "detached_to_persistent", _note_added, raw=True)
+    event.listen(Session, "before_flush", lambda session, *_: replaced.refuse_edits(session))
+    for name in "after_flush_postexec", "after_soft_rollback":
+        event.listen(Session, name, lambda session, _: renewing.note_end_of_flush(session))
+
+
+def _note_load(state: Any, context: Any) -> None:
+    if not _note_origin(state, context):
+        values.keep_copies(state)
+        filters.note(state, context, None, is_new=True)
+
+
+def _note_origin(state: Any, context: Any) -> bool:
+    """Return whether the query's objects of this class need no other note."""
+    is_plain: bool
+    try:
+        state.holdfast_origin, is_plain = context.attributes[__name__, state.class_]
+    except AttributeError:  # merge() may take its values from a cache
+        state.holdfast_origin, is_plain = origins.OF_SESSION, False
+        reloads.forget(state.session)
+    except KeyError:
+        state.holdfast_origin = origin = origins.of_query(context)
+        is_plain = not (values.mutable_columns(state.mapper) or filters.has_options(context))
+        context.attributes[__name__, state.class_] = origin, is_plain
+        if origin.bind:
+            reloads.forget(state.session)
+    return is_plain
+
+
+def _note_refresh(state: Any, context: Any, names: Any) -> None:
+    is_whole = hasattr(context, "session") and (names is None or state.expired)
+    if is_whole:
+        _note_origin(state, context)
+    outdated.clear(state, None if is_whole else names)
+    values.keep_copies(state, names)
+    filters.note(state, context, names)
+
+
+def _note_expiry(state: Any, names: Any) -> None:
+    outdated.clear(state, names)
+    values.keep_copies(state, names)
+    filters.forget(state, names)
+
+
+def _note_insert(_mapper: object, connection: Any, state: Any) -> None:
+    state.holdfast_origin = origins.of_connection(connection)
+    values.note_inserted(state)
+    renewing.note_written(state)
+
+
+def _note_update(_mapper: object, _connection: object, state: Any) -> None:
+    if values.mutable_columns(state.mapper) or values.copies(state):
+        values.keep_copies(state, values.assigned(state))
+    renewing.note_written(state)
+
+
+def _note_added(session: Any, state: Any) -> None:
+    state.holdfast_origin = origins.of(state) or origins.OF_SESSION
+    reloads.forget(session)
+    renewing.note_added(session, state)
