@@ -311,6 +311,15 @@ def test_a_model_with_its_own_from_db_is_checked(bank, items, locked):
         item.save()
 
 
+@each_dialect
+def test_the_check_is_none_of_the_applications_receivers(items, locked):
+    item = items.create()
+    items.update(balance=70)
+    assert not models.signals.pre_save.has_listeners(model()) and not models.signals.post_save.has_listeners(model())
+    with pytest.raises(holdfast.OutdatedObject), locked():
+        item.save()
+
+
 # The program's own writes
 
 
@@ -398,7 +407,7 @@ from django.db.migrations.recorder import MigrationRecorder
 recorder = MigrationRecorder(connection)
 recorder.record_applied("app", "old")
 row = recorder.migration_qs.get()
-print(hasattr(models.Model.from_db, "__wrapped__"), models.signals.pre_save.receivers)
+print(hasattr(models.Model.from_db, "__wrapped__"), hasattr(models.signals.pre_save.send, "__wrapped__"))
 holdfast.install_guards(connection)
 with transaction.atomic():
     holdfast.lock_in(connection, "row")
@@ -411,7 +420,7 @@ with transaction.atomic():
 def test_without_the_app_an_import_changes_nothing_and_an_earlier_object_is_refused():
     command = [sys.executable, "-c", WITHOUT_THE_APP]
     done = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE, check=False)
-    assert done.stdout == "False []\nsaved\n" and "add 'holdfast.django' to INSTALLED_APPS" in done.stderr
+    assert done.stdout == "False False\nsaved\n" and "add 'holdfast.django' to INSTALLED_APPS" in done.stderr
 
 
 GENERIC_RELATION = """

@@ -72,14 +72,14 @@ def old_value(instance: Any, name: str) -> Any:
     return value_of(note_of(instance).values.get(name, ...))
 
 
-def note_row(instance: Any, names: Sequence[str], values: Sequence[object], time: int) -> None:
-    kept = tuple(values) if CONSTANTS.issuperset(map(type, values)) else tuple(map(keep, values))
-    instance._state.holdfast_loaded = names, kept, time
+def kept_row(values: Sequence[object]) -> tuple[object, ...]:
+    return tuple(values if CONSTANTS.issuperset(map(type, values)) else map(keep, values))
 
 
 def note_present(instance: Any, time: int) -> None:
-    names = [field.attname for field in fields_of(instance, None)]
-    note_row(instance, names, list(map(vars(instance).get, names)), time)
+    own = vars(instance)
+    names = [field.attname for field in instance._meta.concrete_fields if field.attname in own]
+    instance._state.holdfast_loaded = names, kept_row([own[name] for name in names]), time
 
 
 def note_fields(instance: Any, names: Collection[str] | None) -> None:
@@ -115,7 +115,7 @@ class _Transaction:
 
 
 def is_in_transaction(connection: Any) -> bool:
-    return bool(connection.in_atomic_block or (connection.connection and not connection.get_autocommit()))
+    return bool(connection.in_atomic_block or (connection.connection and not connection.autocommit))
 
 
 def note_save(instance: Any, connection: Any, names: Collection[str] | None) -> None:

@@ -38,7 +38,7 @@ def is_guarded(connection: object) -> bool:
 # Saves
 
 
-def check_save(instance: Any, using: str, update_fields: Collection[str] | None, **_: object) -> None:
+def check_save(instance: Any, using: str, update_fields: Collection[str] | None) -> None:
     if _guards:
         _check([instance], using, update_fields)
 

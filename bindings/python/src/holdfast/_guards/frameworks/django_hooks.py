@@ -5,6 +5,7 @@ Without that app, the first call that gets a connection does. No signal follows 
 the end of a transaction, so methods are wrapped.
 """
 
+import re
 import threading
 from collections.abc import Callable, Collection, Iterable, Sequence
 from contextlib import suppress
@@ -14,14 +15,15 @@ from weakref import WeakSet
 
 from ..._native import steady_ns
 from ..checks import loaded_fields, own_writes, saves
-from ..checks.loaded_fields import NOTE, note_row
+from ..checks.loaded_fields import NOTE, kept_row
 
 Method = Callable[..., Any]
 
+_CONSTANT_KINDS = re.compile(r"\w*(Auto|Integer|Boolean|Char|Slug|Text|Float|Decimal|Date|Time|Duration|UUID)Field")
+
 _starting = threading.Lock()
 _is_listening = False
-_followed: WeakSet[Any] = WeakSet()  # the functions, and the classes of models and relations, that are watched
-_last_followed: object = None
+_followed: WeakSet[Any] = WeakSet()  # the functions, and the classes of relations, that are watched
 
 
 def listen() -> None:
@@ -64,8 +66,8 @@ def _install() -> None:
                 setattr(owner, name, wraps(method)(wrap(method)))
     signals.class_prepared.connect(_note_loads_of)
     _note_loads_below(Model)
-    signals.pre_save.connect(saves.check_save)
-    signals.post_save.connect(_note_save)
+    signals.pre_save.send = _before_receivers(signals.pre_save.send, saves.check_save, Model)
+    signals.post_save.send = _before_receivers(signals.post_save.send, _note_save, Model)
 
 
 # Loads
@@ -90,12 +92,28 @@ def _noting_load(from_db: Method) -> Method:
     @wraps(from_db)
     def load(model: Any, db: object, field_names: Any, values: Any, *args: object, **kwargs: object) -> Any:
         instance = from_db(model, db, field_names, values, *args, **kwargs)
-        note_row(instance, field_names, values, steady_ns())
-        if model is not _last_followed:
-            _follow_relations(instance)
+        try:
+            is_constant = model._meta.holdfast_is_constant
+        except AttributeError:
+            is_constant = _meet(instance)
+        kept = values if is_constant and type(values) is tuple else kept_row(values)
+        instance._state.holdfast_loaded = field_names, kept, steady_ns()
         return instance
 
     return load
+
+
+def _meet(instance: Any) -> bool:
+    """Prepare the object's model. Return whether none of its values can be changed in place, so a load copies none."""
+    meta = instance._meta
+    _follow_relations(instance)
+    is_constant = meta.holdfast_is_constant = all(map(_is_constant, meta.concrete_fields))
+    return is_constant
+
+
+def _is_constant(field: Any) -> bool:
+    is_scalar = not hasattr(field, "from_db_value") and _CONSTANT_KINDS.fullmatch(field.get_internal_type())
+    return bool(field.is_relation or is_scalar)
 
 
 def _noting_refresh(refresh_from_db: Method) -> Method:
@@ -137,19 +155,29 @@ def _noting_copy(setstate: Method) -> Method:
 # Writes
 
 
-def _note_save(
-    instance: Any, using: str | None = None, update_fields: Collection[str] | None = None, **_: object
-) -> None:
-    """An application that sends post_save itself may leave out the other arguments."""
-    from django.db import DEFAULT_DB_ALIAS, connections
+def _before_receivers(send: Method, step: Method, model: type) -> Method:
+    """A receiver would show among the application's own, and a test's mute_signals() would remove it."""
+    from django.db import DEFAULT_DB_ALIAS
 
-    connection = connections[using or DEFAULT_DB_ALIAS]
+    @wraps(send)
+    def announce(sender: object, **named: Any) -> object:
+        if isinstance(instance := named.get("instance"), model):  # an application may send the signal itself
+            step(instance, named.get("using") or DEFAULT_DB_ALIAS, named.get("update_fields"))
+        return send(sender, **named)
+
+    return announce
+
+
+def _note_save(instance: Any, using: str, update_fields: Collection[str] | None) -> None:
+    from django.db import connections
+
+    connection = connections[using]
     if saves.is_guarded(connection) and loaded_fields.has_note(instance):
         fields, note = loaded_fields.fields_of(instance, update_fields), loaded_fields.note_of(instance)
         own_writes.note_save(connection, instance, fields, note.values)
     loaded_fields.note_save(instance, connection, update_fields)
-    if type(instance) is not _last_followed:
-        _follow_relations(instance)
+    if not hasattr(instance._meta, "holdfast_is_constant"):
+        _meet(instance)
 
 
 def _noting_filter(filter_: Method) -> Method:
@@ -201,7 +229,7 @@ def _checking_creation(bulk_create: Method) -> Method:
 
 
 def _note_saves(instances: Sequence[Any], queryset: Any, names: Collection[str] | None) -> None:
-    using = queryset.db if instances else None
+    using = queryset.db if instances else ""
     for instance in instances:
         _note_save(instance, using, names)
 
@@ -248,10 +276,7 @@ def _is_new(item: Any) -> bool:
 
 
 def _follow_relations(instance: Any) -> None:
-    global _last_followed
-    _last_followed = model = instance.__class__
-    if not _is_new(model):
-        return
+    model = instance.__class__
     with suppress(Exception):  # a model may be used before the others are loaded
         for field in model._meta.get_fields():
             if field.one_to_one and field.concrete and issubclass(model, field.related_model):
