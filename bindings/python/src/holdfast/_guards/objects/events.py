@@ -63,9 +63,10 @@ def _note_refresh(state: Any, context: Any, names: Any) -> None:
 
 
 def _note_expiry(state: Any, names: Any) -> None:
-    outdated.clear(state, names)
-    values.keep_copies(state, names)
-    filters.forget(state, names)
+    if state.manager.is_mapped:  # the event also fires for a class that is only instrumented
+        outdated.clear(state, names)
+        values.keep_copies(state, names)
+        filters.forget(state, names)
 
 
 def _note_insert(_mapper: object, connection: Any, state: Any) -> None:
