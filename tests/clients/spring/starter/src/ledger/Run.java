@@ -10,12 +10,14 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import ledger.Model.Customer;
 import ledger.Model.Item;
 import ledger.Model.Part;
 import ledger.Program.Action;
 import ledger.Program.Change;
 import ledger.Program.Kind;
 import ledger.Program.Step;
+import org.hibernate.Hibernate;
 
 /** One run of a program on rows of its own, with FOR UPDATE or with Holdfast. */
 final class Run {
@@ -33,6 +35,8 @@ final class Run {
     boolean hasDecidedBeforeLock;
     /** Whether the session had the rival's item from before the rival's commit at such a lock. */
     boolean wasStaleAtLock;
+    /** Whether a lock has changed an amount, or has replaced a collection or a mutable value. */
+    boolean hasChangedObject;
 
     private final Ledger ledger;
     private final Program program;
@@ -182,7 +186,9 @@ final class Run {
     private void lock(long account, Runnable work) {
         hasDecidedBeforeLock |= isStale && used.contains(program.rival().kind());
         wasStaleAtLock |= isStale;
+        List<Object> before = contentsOfItems();
         Runnable locked = () -> {
+            hasChangedObject |= !before.equals(contentsOfItems());
             isLocked = true;
             isStale = false;
             work.run();
@@ -195,6 +201,17 @@ final class Run {
         } else {
             program.form().run(locks, "account:" + account, locked);
         }
+    }
+
+    private List<Object> contentsOfItems() {
+        List<Object> contents = new ArrayList<>();
+        for (Item each : items.values()) {
+            if (!Hibernate.isInitialized(each)) continue;
+            contents.addAll(List.of(each.amount(), System.identityHashCode(each.parts())));
+            if (!(Hibernate.unproxy(each) instanceof Customer customer)) continue;
+            contents.addAll(List.of(customer.settings, customer.notes)); // their classes have no equals()
+        }
+        return contents;
     }
 
     private boolean changesAmount() {

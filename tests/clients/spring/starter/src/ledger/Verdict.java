@@ -49,7 +49,7 @@ enum Verdict {
         Verdict withoutRival(Run control, Run product) {
             if (control.failure != null) throw new AssertionError("the control fails: " + program, control.failure);
             if (product.failure != null) return FAILS_WITHOUT_RIVAL;
-            return product.hasSameResult(control) ? SAME : DIFFERS_WITHOUT_RIVAL;
+            return product.hasSameResult(control) && !product.hasChangedObject ? SAME : DIFFERS_WITHOUT_RIVAL;
         }
 
         Verdict withRival(Run control, Run product) {

@@ -126,8 +126,8 @@ public final class Option {
      * fails with that exception if the row is deleted, or if the work could repeat the rival's write unnoticed. That is
      * so if the rival has set a primitive, a small number, an enum, a null, an association or a mutable value, or has
      * changed a loaded collection. With {@code @OptimisticLocking}, any change fails the lock. A row that somebody else
-     * has hidden behind {@code @SQLRestriction} counts as deleted. Your own bulk update or delete counts as somebody
-     * else's change, so refresh or detach the entity after it.
+     * has hidden behind {@code @SQLRestriction} counts as deleted. After your own bulk update or delete, refresh or
+     * detach the entity, because a lock may miss that change or take it for a rival's.
      *
      * <p><b>An entity from a native query or from another database</b> may not belong to the row with its id. If the
      * two differ, the lock fails with {@code HF_ETRANSACTION}, unless the class is named.
@@ -141,8 +141,9 @@ public final class Option {
      *
      * <p><b>The comparison costs</b> one query for each class, each kind of loaded collection and each filter, and
      * calls {@code @PostLoad} on a copy of each entity. An entity with an association in its id costs up to three
-     * queries of its own. Each lock reads the rows of all entities, so take many names in one call, or clear the
-     * session between the rounds of a long loop. Taking a lock again leaves the entities alone.
+     * queries of its own. A lock reads the rows of all entities, unless the transaction has done so in the same
+     * snapshot. So in a long loop, give each lock {@link #lockOnly} and refresh its entity yourself. Taking a lock
+     * again leaves the entities alone.
      *
      * @param classes entity classes or their supertypes
      * @return an option for an exclusive lock, for {@link Transactions} and for {@link Jdbc#lockIn}

@@ -20,7 +20,9 @@ import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.WeakHashMap;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -46,6 +48,14 @@ import org.springframework.util.ReflectionUtils;
 final class HibernateInternals {
     private static final String STACK = "jdbcValuesSourceProcessingStateStack";
     private static final String LOADING = "loadingCollectionMap";
+
+    /** Each load of each session reads a few fields, so they are looked up only once. */
+    private static final ClassValue<Map<Object, Optional<Field>>> FIELDS = new ClassValue<>() {
+        @Override
+        protected Map<Object, Optional<Field>> computeValue(Class<?> type) {
+            return new ConcurrentHashMap<>();
+        }
+    };
 
     private HibernateInternals() {}
 
@@ -186,9 +196,9 @@ final class HibernateInternals {
 
     /** Each context of an execution wraps another, and the innermost one is the query. */
     private static Object queryOf(Object context) {
-        Field inner = ReflectionUtils.findField(context.getClass(), null, DomainQueryExecutionContext.class);
-        if (inner == null) inner = ReflectionUtils.findField(context.getClass(), null, ExecutionContext.class);
-        return inner == null ? context : queryOf(get(context, inner.getName()));
+        Field inner = fieldOf(context, DomainQueryExecutionContext.class);
+        if (inner == null) inner = fieldOf(context, ExecutionContext.class);
+        return inner == null ? context : queryOf(ReflectionUtils.getField(inner, context));
     }
 
     /** The kinds of queries have no common interface for their parameters. */
@@ -294,11 +304,26 @@ final class HibernateInternals {
 
     @SuppressWarnings("unchecked")
     private static <T> T get(Object object, String field) {
-        return (T) ReflectionUtils.getField(accessible(ReflectionUtils.findField(object.getClass(), field)), object);
+        return (T) ReflectionUtils.getField(fieldOf(object, field), object);
     }
 
     private static void set(Object object, String field, Object value) {
-        ReflectionUtils.setField(accessible(ReflectionUtils.findField(object.getClass(), field)), object, value);
+        ReflectionUtils.setField(fieldOf(object, field), object, value);
+    }
+
+    /** Returns the object's field with this name or of this type, or null. */
+    private static Field fieldOf(Object object, Object nameOrType) {
+        Class<?> owner = object.getClass();
+        return FIELDS.get(owner)
+                .computeIfAbsent(nameOrType, key -> findField(owner, key))
+                .orElse(null);
+    }
+
+    private static Optional<Field> findField(Class<?> owner, Object nameOrType) {
+        Field field = nameOrType instanceof Class<?> type
+                ? ReflectionUtils.findField(owner, null, type)
+                : ReflectionUtils.findField(owner, (String) nameOrType);
+        return Optional.ofNullable(field).map(HibernateInternals::accessible);
     }
 
     private static <T extends AccessibleObject> T accessible(T member) {

@@ -78,6 +78,10 @@ public record HibernateSession(SessionImplementor session) {
         return !HibernateEntity.allOf(session).isEmpty();
     }
 
+    public boolean isEmpty() {
+        return session.getPersistenceContextInternal().getNumberOfManagedEntities() == 0;
+    }
+
     /** Tells whether a lock with these options has entities to reload. */
     public boolean hasEntities(Refresh refresh) {
         return HibernateEntity.loadedIn(session).stream().anyMatch(each -> refresh.covers(each.object.getClass()));
@@ -183,10 +187,10 @@ public record HibernateSession(SessionImplementor session) {
         public void afterCompletion(boolean successful, boolean delayed) {}
     }
 
-    /** Brings the entities up to date after a lock. */
-    public void refresh(Refresh refresh) {
+    /** Brings the entities up to date after a lock. Returns false if unsaved changes have prevented that. */
+    public boolean refresh(Refresh refresh) {
         try {
-            refresh(refresh, Occasion.AFTER_LOCK, HibernateSession::checkAtCommit);
+            return refresh(refresh, Occasion.AFTER_LOCK, HibernateSession::checkAtCommit);
         } catch (RuntimeException e) {
             throw forbidCommit(e);
         }

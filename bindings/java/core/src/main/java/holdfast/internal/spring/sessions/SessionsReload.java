@@ -63,7 +63,7 @@ public final class SessionsReload implements Reload {
         checks.forEach(SpringThread::beforeCommit);
         Sessions.refresh(refresh, session -> {
             if (isConfirmed && session.equals(ahead)) session.bypassSharedCache();
-            else session.refresh(refresh);
+            else LastReload.refreshUnlessCurrent(session, refresh);
         });
     }
 }
