@@ -13,11 +13,13 @@ import jakarta.persistence.ElementCollection;
 import jakarta.persistence.Entity;
 import jakarta.persistence.Id;
 import jakarta.persistence.LockModeType;
+import jakarta.persistence.PostLoad;
 import jakarta.persistence.Version;
 import java.sql.Blob;
 import java.time.LocalDateTime;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import javax.sql.rowset.serial.SerialBlob;
 import ledger.Model.Part;
@@ -33,6 +35,8 @@ import org.springframework.orm.ObjectOptimisticLockingFailureException;
 
 /** A changed or deleted row fails the work that writes it. It fails the lock if that write could go unnoticed. */
 class ChangedRowsTest extends Scenes {
+    private static Runnable afterLoad = () -> {};
+
     enum State {
         NEW,
         PAID
@@ -47,6 +51,11 @@ class ChangedRowsTest extends Scenes {
         State state;
         int amount;
         @ElementCollection Set<String> tags;
+
+        @PostLoad
+        void loaded() {
+            afterLoad.run();
+        }
     }
 
     @Entity(name = "Gauge")
@@ -143,6 +152,21 @@ class ChangedRowsTest extends Scenes {
                 }))
                 .isInstanceOf(ObjectOptimisticLockingFailureException.class)
                 .hasMessageContaining("lockOnly");
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {1, 2})
+    void soDoesItIfSuchAWriteCommitsDuringTheReload(int loadsBefore) {
+        assertRefused(() -> ledger.inTransaction(() -> {
+            loadBefore("title = 'known'");
+            AtomicInteger loads = new AtomicInteger();
+            afterLoad = () -> {
+                if (loads.incrementAndGet() < loadsBefore) return;
+                afterLoad = () -> {};
+                rival("UPDATE visitor SET state = 1, version = version + 1 WHERE id = #");
+            };
+            lock();
+        }));
     }
 
     @Test

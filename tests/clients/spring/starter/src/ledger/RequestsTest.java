@@ -7,8 +7,11 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import holdfast.HoldfastException;
+import holdfast.Jdbc;
 import holdfast.Option;
+import holdfast.spring.TransactionLocker;
 import java.sql.SQLException;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import ledger.Model.Cart;
@@ -167,6 +170,21 @@ class RequestsTest extends Scenes {
             withRetry(sql, () -> ledger.pay(id, user.amount * user.settings.language.length()));
         });
         assertEquals(25, ledger.amount("paid", id));
+    }
+
+    @Test
+    void withLockOnlyARetryLeavesAnEarlierEntityAlone() {
+        AtomicInteger runs = new AtomicInteger();
+        ledger.inView(() -> {
+            Purchase user = entities.find(Purchase.class, id);
+            rivalChanges("purchase");
+            Jdbc.LockedWork<Integer, RuntimeException> work = () -> {
+                if (runs.incrementAndGet() > 1) return user.amount;
+                throw new IllegalStateException(new SQLException("a deadlock", "40001"));
+            };
+            var locker = bean(TransactionLocker.class);
+            assertEquals(1, locker.lockIn(List.of("account:" + id), work, Option.retries(1), Option.lockOnly()));
+        });
     }
 
     @ParameterizedTest

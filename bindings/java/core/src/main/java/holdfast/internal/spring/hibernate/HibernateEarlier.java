@@ -41,9 +41,17 @@ public final class HibernateEarlier {
                 all.stream().filter(each -> each.entity.entry() == null).toList();
         if (detached.isEmpty()) return;
         try (HibernateCopies copies = new HibernateCopies(session)) {
-            copies.read(detached.stream().map(State::entity).toList());
-            detached.forEach(each -> renew(each, copies.of(each.entity)));
+            copies.read(
+                    detached.stream().filter(this::isCovered).map(State::entity).toList());
+            for (State each : detached) {
+                if (isCovered(each)) renew(each, copies.of(each.entity));
+                else reset(each, each.values.clone());
+            }
         }
+    }
+
+    private boolean isCovered(State state) {
+        return versions.refresh().covers(state.entity.object.getClass());
     }
 
     private void renew(State state, HibernateEntity copy) {
@@ -62,12 +70,13 @@ public final class HibernateEarlier {
             if (present == HibernateValues.UNFETCHED || !values.canCompare(types[i], present)) continue;
             if (!values.content(types[i], present).equals(state.contents.get(i))) given[i] = present;
         }
-        entity.persister.setValues(entity.object, given);
-        watch(state, given);
+        reset(state, given);
     }
 
-    private void watch(State state, Object[] given) {
+    /** Gives the entity these values, and watches for a change. */
+    private void reset(State state, Object[] given) {
         HibernateEntity entity = state.entity;
+        entity.persister.setValues(entity.object, given);
         List<?> contents = List.of(contents(entity, given), contents(entity, state.values));
         checks.add(() -> {
             boolean isSame = Arrays.equals(given, entity.values())

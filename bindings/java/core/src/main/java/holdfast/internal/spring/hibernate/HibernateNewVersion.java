@@ -19,7 +19,11 @@ import org.hibernate.type.Type;
  * @param attributes those that the rival has changed
  */
 record HibernateNewVersion(
-        SessionImplementor session, HibernateEntity entity, Object oldVersion, List<Integer> attributes) {
+        SessionImplementor session,
+        HibernateEntity entity,
+        Object oldVersion,
+        Object newVersion,
+        List<Integer> attributes) {
     /** Returns null if a write might not show. */
     static HibernateNewVersion of(SessionImplementor session, HibernateEntity entity, HibernateEntity copy) {
         if (entity.isReadOnly() || entity.hasOldVersion()) return null;
@@ -36,7 +40,7 @@ record HibernateNewVersion(
             if (second == null || !entity.isSameVersion(copy.version(), second.version())) return null;
             if (!changed.stream().allMatch(i -> showsWrite(types[i], i, copy, second))) return null;
         }
-        return new HibernateNewVersion(session, entity, entity.version(), changed);
+        return new HibernateNewVersion(session, entity, entity.version(), copy.version(), changed);
     }
 
     /** Each load must give the attribute an object of its own, which stays until it is assigned. */
@@ -46,13 +50,15 @@ record HibernateNewVersion(
         return value == copy.values()[attribute] && value != second.values()[attribute];
     }
 
-    /** Follows the reload. */
-    void forbidWrites() {
+    /** Follows the reload. Returns false if that has met yet another version, whose changes are unknown. */
+    boolean forbidWrites() {
+        boolean isKnown = entity.isSameVersion(newVersion, entity.version());
         keepOldVersion(entity, oldVersion);
         Object[] given = entity.values();
         String problem = "its row has a new version; repeat the whole request, or load the entity under the lock. "
                 + "To accept a new version, name the class in the lock's refresh";
         session.addEventListeners(new HibernateWriteCheck(entity, () -> isWritten(given), problem));
+        return isKnown;
     }
 
     /** The program's own refresh, or a lock that names the class, accepts the new version. */
@@ -66,10 +72,10 @@ record HibernateNewVersion(
     static void keepOldVersion(HibernateEntity entity, Object oldVersion) {
         EntityEntry entry = entity.entry();
         LockMode mode = entry.getLockMode();
-        Object newVersion = entry.getVersion();
+        Object present = entry.getVersion();
         entry.forceLocked(entity.object, oldVersion);
         entry.setLockMode(mode);
-        entry.getLoadedState()[entity.versionAttribute()] = newVersion;
-        entity.persister.setValue(entity.object, entity.versionAttribute(), newVersion);
+        entry.getLoadedState()[entity.versionAttribute()] = present;
+        entity.persister.setValue(entity.object, entity.versionAttribute(), present);
     }
 }

@@ -100,8 +100,12 @@ final class HibernateRefresh {
         HibernateHeldValues held = new HibernateHeldValues(session, atCommit);
         HibernateStaleEntity.reload(List.copyOf(stale.values()), versions, atCommit);
         held.restore();
-        newVersions.forEach(HibernateNewVersion::forbidWrites);
+        List<HibernateEntity> changedAgain = new ArrayList<>();
+        for (HibernateNewVersion each : newVersions) {
+            if (!each.forbidWrites()) changedAgain.add(each.entity());
+        }
         checkVersions.run();
+        changedAgain.forEach(this::refuse);
     }
 
     private void forget(HibernateEntity entity) {
