@@ -45,6 +45,10 @@
       <version>${boot4.version}</version><scope>provided</scope>
     </dependency>
     <dependency>
+      <groupId>org.springframework</groupId><artifactId>spring-web</artifactId><version>6.2.19</version>
+      <scope>provided</scope>
+    </dependency>
+    <dependency>
       <groupId>io.micrometer</groupId><artifactId>micrometer-core</artifactId><version>1.15.12</version>
       <scope>provided</scope>
     </dependency>

@@ -208,7 +208,7 @@ def test_more_callers_than_druid_has_connections(druid, versions):
 
 def test_a_frozen_instance_with_druid_is_taken_over(druid):
     """The default times apply, so this takes a quarter of a minute."""
-    db, frozen, other = druid.db, druid.instance("as-lock"), druid.instance("annotated")
+    db, frozen, other = druid.db, druid.instance("annotated,one-connection"), druid.instance("annotated")
     db.new_wallet()
     with db.connection.cursor() as cursor:
         cursor.execute("SELECT * FROM wallets FOR UPDATE")

@@ -77,12 +77,10 @@ class HabitsTest extends NestedCalls {
                 second.unlock();
                 lock.unlock();
             }
-        }))).hasMessageContaining("READ COMMITTED");
+        }))).hasMessageContainingAll("READ COMMITTED", "lockOnly");
         assertEquals(1, balance());
         assertFalse(lock.isLocked());
-        assertThatThrownBy(lock::unlock)
-                .isInstanceOf(IllegalMonitorStateException.class)
-                .hasCauseInstanceOf(HoldfastException.Retry.class);
+        assertThrows(IllegalMonitorStateException.class, lock::unlock);
     }
 
     @Test
@@ -119,13 +117,13 @@ class HabitsTest extends NestedCalls {
     }
 
     @Test
-    void aLeaseThatHasEndedRefusesTransactionsUntilItsUnlock() throws Exception {
+    void theWorkUnderAnEndedLeaseIsRefusedAfterALaterHolder() throws Exception {
         inCrowd(1, () -> {
             store.asLock(id).lock(500, TimeUnit.MILLISECONDS);
             depositAsRival();
             for (int i = 0; i < 2; i++) {
-                assertThat(assertCode("HF_LOST", () -> teller.withoutLock(this::deposit)))
-                        .hasMessageContaining("minHold");
+                assertThat(assertCode("HF_STALE", () -> teller.withoutLock(this::deposit)))
+                        .hasMessageContainingAll("without an unlock", "lockOnly");
             }
             assertCode("HF_LOST", store.asLock(id)::unlock);
             return teller.withoutLock(this::deposit);
@@ -184,19 +182,6 @@ class HabitsTest extends NestedCalls {
     }
 
     @Test
-    void aReadThroughPlainJdbcAgesAReadOnlySnapshotToo() {
-        assertCode("HF_ETRANSACTION", () -> teller.inSnapshot(() -> {
-            balance();
-            depositAsRival();
-            return underLock(() -> {
-                int old = balance();
-                return teller.inNewTransaction(() -> write(old + 10));
-            });
-        }));
-        assertEquals(1, balance());
-    }
-
-    @Test
     void aSnapshotThatHidesAnInnerCommitAllowsNoFurtherWrite() throws Exception {
         assumeFalse(Support.isPostgresql());
         Callable<String> inner = () -> teller.lockedInNewTransaction(id, this::deposit);
@@ -248,6 +233,7 @@ class HabitsTest extends NestedCalls {
             assertThrows(ArithmeticException.class, () -> teller.withoutLock(() -> {
                 for (int i = 0; i < 2; i++) {
                     assertTrue(lock.tryLock());
+                    write(i + 1);
                     lock.unlock();
                     assertFalse(lock.isHeldByCurrentThread());
                     assertTrue(lock.isLocked());
@@ -305,11 +291,11 @@ class HabitsTest extends NestedCalls {
     }
 
     @Test
-    void nothingIsWrittenFromAnOldSnapshot() throws Exception {
+    void anOuterSnapshotDoesNotFailATransactionThatHasItsOwn() throws Exception {
         Callable<String> write = () -> teller.inNewTransaction(this::deposit);
-        assertCode("HF_ETRANSACTION", () -> teller.inSnapshot(() -> lockAfterOutdatedRead(write)));
-        assertEquals("balance 2", teller.inSnapshot(() -> underLock(write)));
+        assertEquals("balance 2", teller.inSnapshot(() -> lockAfterOutdatedRead(write)));
         assertEquals("balance 4", teller.readOnly(() -> lockAfterOutdatedRead(write)));
+        assertEquals("balance 6", teller.atRepeatableRead(() -> lockAfterOutdatedRead(write)));
     }
 
     @Test
@@ -338,7 +324,7 @@ class HabitsTest extends NestedCalls {
             return teller.inNewTransaction(this::deposit);
         });
         assertCode("HF_STALE", () -> teller.withRetries(id, late));
-        assertCode("HF_STALE", () -> teller.withoutLock(() -> underLock(late)));
+        assertCode("HF_STALE", () -> teller.withoutLock(() -> underLock(() -> write(balance()) + "" + late.call())));
         teller.locked(id, () -> afterCommit(() -> teller.inNewTransaction(this::deposit)));
         assertEquals(3, balance());
     }

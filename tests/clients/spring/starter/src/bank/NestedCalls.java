@@ -14,7 +14,6 @@ import holdfast.Grant;
 import java.util.List;
 import java.util.concurrent.Callable;
 import org.junit.jupiter.api.Test;
-import org.springframework.boot.test.system.CapturedOutput;
 
 /** Annotated methods inside and after their caller's transaction.  */
 abstract class NestedCalls extends Habits {
@@ -140,11 +139,12 @@ abstract class NestedCalls extends Habits {
     }
 
     @Test
-    void aListenerThatWaitsInVainUnderALockIsReported(CapturedOutput output) throws Exception {
+    void aListenerThatWaitsInVainLearnsOfKeptLocks() throws Exception {
         Grant rival = inBackground(() -> store.lock(id)).get();
-        teller.locked("order" + id, () -> publish(() -> teller.impatient(id, this::deposit)));
+        Callable<?> listener = () -> afterCommit(() -> teller.impatient(id, this::deposit));
+        assertThat(assertCode("HF_BUSY", () -> teller.locked("order" + id, listener)))
+                .hasMessageContaining("may be waiting for a commit");
         rival.close();
-        assertThat(output).containsOnlyOnce("make the listener @Async");
     }
 
     @Test

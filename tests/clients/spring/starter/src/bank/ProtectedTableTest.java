@@ -8,18 +8,19 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import holdfast.Grant;
 import holdfast.SpringGuards;
 import holdfast.Store;
+import holdfast.ThreadLock;
 import holdfast.spring.TransactionLocker;
 import jakarta.persistence.EntityManager;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.Callable;
-import java.util.concurrent.locks.Lock;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.test.context.SpringBootTest;
 import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.datasource.DataSourceUtils;
 import org.springframework.jdbc.datasource.DataSourceUtils;
 import org.springframework.test.util.AopTestUtils;
 
@@ -141,10 +142,11 @@ class ProtectedTableTest {
     @Test
     void aLockAroundOrInsideTheTransactionMayWrite(@Autowired Store store) throws Exception {
         teller.withoutTransaction(id, () -> teller.withoutLock(this::deposit));
-        Lock lock = store.asLock(id);
+        ThreadLock lock = store.asLock(id);
         teller.withoutLock(() -> {
             lock.lock();
             try {
+                lock.grant().guard(DataSourceUtils.getConnection(jdbc.getDataSource()));
                 return deposit();
             } finally {
                 lock.unlock();

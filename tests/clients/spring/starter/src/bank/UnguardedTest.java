@@ -49,7 +49,7 @@ class UnguardedTest {
             ThreadLock lock = context.getBean(Store.class).asLock(id);
             inCrowd(4, () -> clerk.locked(id, this::deposit)
                     + clerk.request(() -> clerk.locked(id, () -> 0) + deposit())
-                    + clerk.request(() -> under(lock, () -> 0) + deposit())
+                    + clerk.request(() -> under(lock, this::deposit))
                     + clerk.inSnapshot(() -> under(lock, this::deposit))
                     + under(lock, () -> clerk.inSnapshot(this::deposit)));
         });

@@ -109,7 +109,7 @@ class SnapshotsTest extends Scenes {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"TRANSACTION_LOCK", "ONCE", "LOCKED", "joined lockIn", "AS_LOCK", "guard"})
+    @ValueSource(strings = {"TRANSACTION_LOCK", "ONCE", "LOCKED", "joined lockIn", "guard"})
     void aHolderAfterTheReloadCausesAnother(String form) {
         ledger.inView(() -> {
             Buyer buyer = newBuyer();
@@ -138,8 +138,9 @@ class SnapshotsTest extends Scenes {
         });
     }
 
-    @Test
-    void aGuardAtTheCommitNoticesAHolderAfterTheReload() {
+    @ParameterizedTest
+    @ValueSource(strings = {"asLock outside", "AS_LOCK"})
+    void aGuardAtTheCommitNoticesAHolderAfterTheReload(String form) {
         assertThrows(HoldfastException.Retry.class, () -> ledger.inView(() -> {
             Buyer buyer = newBuyer();
             afterLoad = () -> {
@@ -147,7 +148,7 @@ class SnapshotsTest extends Scenes {
                 stopRival();
                 letHolderCommit();
             };
-            under("asLock outside", () -> buyer.amount += 10);
+            under(form, () -> buyer.amount += 10);
         }));
         assertEquals(1, ledger.amount("buyer", id));
     }

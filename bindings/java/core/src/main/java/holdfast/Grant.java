@@ -35,7 +35,9 @@ public final class Grant implements AutoCloseable {
      * @return the time until the grant's deadline, or zero after a loss or a release
      */
     public Duration left() {
-        return Duration.ofMillis(state.lease.check());
+        long left = state.lease.check();
+        if (left == 0 && state.lease.hasEnded()) state.lease.makeLossFinal();
+        return Duration.ofMillis(left);
     }
 
     /**
@@ -45,7 +47,7 @@ public final class Grant implements AutoCloseable {
      * @return false after a loss or a release
      */
     public boolean isHeld() {
-        return state.isHeld();
+        return state.showHeld();
     }
 
     /**
@@ -153,7 +155,8 @@ public final class Grant implements AutoCloseable {
      * the end of the lease frees the name. Further calls do nothing.
      *
      * @throws HoldfastException.Lost if the lock was lost before, so that the work may have overlapped with another
-     *     holder's. After a {@link #guard} it is not thrown, because the database has kept the holders apart
+     *     holder's. After a {@link #guard} it is not thrown, because the database has kept the holders apart. Nor is it
+     *     thrown inside the lease, unless the work has called {@link #lost}, or another method has told it of the loss
      */
     @Override
     public void close() {

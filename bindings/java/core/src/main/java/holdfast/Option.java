@@ -85,7 +85,9 @@ public final class Option {
     /**
      * Limits the sum of the call's waits: for the store's locks, in the database, and over retries. The work's own time
      * does not count. At the limit, the call fails with {@link HoldfastException.Busy}. By default a call waits for a
-     * store's lock without a limit, and for another transaction in the database for 10 s.
+     * store's lock without a limit, and for another transaction in the database for 10 s. With the Spring Boot starter,
+     * a store's lock also gets only 10 s if the caller's transaction may have written, locked a row or kept a lock,
+     * or if a transaction of this program keeps that lock beyond its unlock.
      *
      * @param time the longest wait. With zero or less, the call tries once
      * @return an option for any call that waits

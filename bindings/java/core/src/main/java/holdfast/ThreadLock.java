@@ -31,12 +31,13 @@ import java.util.concurrent.locks.Lock;
  * lost lock had no firm lease, and the thread has neither unlocked it nor called {@link #isHeldByCurrentThread} or
  * {@link #getHoldCount}, its next attempt throws {@code Lost}. The attempt after that takes the name anew.
  *
- * <p><b>Transactions.</b> With the Spring Boot starter, a mutex or a write lock that is taken inside a transaction
- * guards that transaction, and its name stays taken until the transaction ends. If such an attempt throws, the
- * {@code unlock()} of a {@code finally} block does nothing, so the caller gets the refusal. A lock also guards the
- * transactions that begin under it, and they fail if its lease has ended. So unlock each lock, and use
- * {@link Option#minHold} for a name that is to stay taken. A mutex can re-enter the lock of a {@code @Locked}
- * transaction. That lock keeps its own lease, and still ends with the transaction.
+ * <p><b>Transactions.</b> With the Spring Boot starter, a mutex or a write lock follows the thread's transactions,
+ * unless it has {@link Option#lockOnly}. If an open transaction has written under the lock, or changed an entity, the
+ * name stays taken and renewed until that transaction ends, and its commit is guarded. Otherwise the lock ends at its
+ * unlock. If an attempt to lock throws, the {@code unlock()} of a {@code finally} block does nothing, so the caller
+ * gets the refusal. A lock also guards the transactions that begin under it, even if its lease has ended. A mutex can
+ * re-enter the lock of a {@code @Locked} transaction. That lock keeps its own lease, and still ends with the
+ * transaction.
  *
  * <p><b>Failures.</b> Each method that asks the store throws a {@link HoldfastException} if the store fails, and then
  * has acquired nothing. A thread never waits for a name that it holds through a {@code ThreadLock}, {@link Store#once}
@@ -80,7 +81,8 @@ public final class ThreadLock implements Lock {
     /**
      * Waits for the lock. An interrupt does not end the wait, and the thread stays interrupted.
      *
-     * @throws HoldfastException.Busy if this object has {@link Option#waitAtMost}, and that time has passed
+     * @throws HoldfastException.Busy if this object has {@link Option#waitAtMost}, and that time has passed. With the
+     *     starter, also after 10 s in a transaction that may hold a row or a lock
      */
     @Override
     public void lock() {
@@ -206,10 +208,13 @@ public final class ThreadLock implements Lock {
     /**
      * Asks the store whether anybody holds this lock. A read lock counts only readers, and a write lock only a writer.
      *
-     * @return an answer that may be out of date at once, so use it for monitoring and not to decide who may work
+     * @return an answer that may be out of date at once, so use it for monitoring and not to decide who may work.
+     *     If it is false, a lock that this thread has lost needs no unlock
      */
     public boolean isLocked() {
-        return !holders().isEmpty() || isReadingAsWriter();
+        if (!holders().isEmpty() || isReadingAsWriter()) return true;
+        named.noteFree();
+        return false;
     }
 
     /** The store knows such a thread only as a writer. */

@@ -17,6 +17,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import holdfast.internal.agent.Lease;
 import holdfast.internal.bridge.Bridge;
 import holdfast.internal.locks.HeldPermits;
 import java.time.Duration;
@@ -86,6 +87,23 @@ class ThreadLockTest {
         assertFalse(lock.isLocked());
         assertThrows(HoldfastException.Lost.class, lock::unlock);
         assertThrows(IllegalMonitorStateException.class, lock::unlock);
+    }
+
+    /** The margin is a tenth of the lease. A machine that is too busy to unlock within it proves nothing. */
+    @Test
+    void anUnlockInsideTheLeaseSucceedsUnlessTheWorkWasTold() throws Exception {
+        ThreadLock told = store.asLock(name + "-told");
+        told.lock(8, SECONDS);
+        lock.lock(8, SECONDS);
+        Lease lease = Bridge.stateOf(lock.grant()).lease;
+        lease.lost.join();
+        until(() -> !told.grant().isHeld());
+        try {
+            lock.unlock();
+        } catch (HoldfastException.Lost e) {
+            assertTrue(lease.endsWithin(100), "it has reported a loss inside the lease");
+        }
+        assertThrows(HoldfastException.Lost.class, told::unlock);
     }
 
     @Test

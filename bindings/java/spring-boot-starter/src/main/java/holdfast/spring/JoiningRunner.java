@@ -8,8 +8,6 @@ import holdfast.internal.spring.locks.SpringLocks;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
@@ -19,8 +17,6 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
  */
 record JoiningRunner(SpringLocks locks, OuterTransactions outer, Settings settings, boolean requiresNew, Runner alone)
         implements Runner {
-    private static final Log LOG = LogFactory.getLog(JoiningRunner.class);
-
     @Override
     public Object manager() {
         return alone.manager();
@@ -29,7 +25,7 @@ record JoiningRunner(SpringLocks locks, OuterTransactions outer, Settings settin
     @Override
     public Object run(Call call) throws Exception {
         PlatformTransactionManager completed = outer.findCompleted();
-        if (completed != null) return runAfterEnd(completed, call);
+        if (completed != null) return OuterTransactions.suspend(completed, () -> runAlone(call));
         if (requiresNew) return runInNewTransaction(call);
         if (call.key == null && LockContext.holds(call.names, manager())) return reenter(call);
         if (!TransactionSynchronizationManager.isActualTransactionActive()) return runAlone(call);
@@ -43,18 +39,6 @@ record JoiningRunner(SpringLocks locks, OuterTransactions outer, Settings settin
     private Object reenter(Call call) throws Exception {
         locks.reenter();
         return call.proceed();
-    }
-
-    private Object runAfterEnd(PlatformTransactionManager completed, Call call) throws Exception {
-        try {
-            return OuterTransactions.suspend(completed, () -> runAlone(call));
-        } catch (HoldfastException.Busy e) {
-            if (!call.hasBegun() && settings.whenBusy != Settings.WhenBusy.SKIP && locks.keepsAny()) {
-                LOG.warn(name() + " has waited in vain while a completed transaction kept its locks, for which "
-                        + "the holder may be waiting; make the listener @Async, or give all keys to the outer call");
-            }
-            throw e;
-        }
     }
 
     private Object runInNewTransaction(Call call) throws Exception {
@@ -83,6 +67,7 @@ record JoiningRunner(SpringLocks locks, OuterTransactions outer, Settings settin
             return call.runMethod(context);
         } finally {
             Duration worked = Duration.ofNanos(System.nanoTime() - beganNanos);
+            locks.afterJoinedWork(call.names);
             if (context.hasShownLoss()) locks.afterLoss(name(), grants, optionsOf(call), worked);
         }
     }

@@ -2,6 +2,7 @@
 package holdfast.spring;
 
 import holdfast.spring.internal.selfcalls.SelfCalls;
+import holdfast.spring.internal.selfcalls.ThreadLocks;
 import java.lang.reflect.Method;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -80,14 +81,23 @@ final class LockPostProcessor implements SmartInstantiationAwareBeanPostProcesso
         if (bean instanceof AopInfrastructureBean) return bean; // such as a scoped proxy, whose target comes by itself
         Class<?> type = ClassUtils.getUserClass(AopUtils.getTargetClass(bean));
         List<Method> methods = Methods.annotatedIn(type);
-        if (methods.isEmpty()) return bean;
+        if (methods.isEmpty() && !locksByHand(bean, type)) return bean;
         List<String> calls = selfCallsOf(bean, type);
         for (Method method : methods) explained(method, () -> advise(bean, method, type));
         Advised proxy = (Advised) bean;
         if (!calls.isEmpty()) throw new IllegalStateException(String.join("\n", calls) + SWITCH);
+        if (methods.isEmpty()) return bean;
         proxy.removeAdvisor(placeholderOf(proxy));
         beans.registerDependentBean(HoldfastAutoConfiguration.RUNNERS, name); // the store outlives the bean
         return bean;
+    }
+
+    /** Such a bean may call its own transactional method under the lock. */
+    private boolean locksByHand(Object bean, Class<?> type) {
+        return switches.checksSelfCalls()
+                && bean instanceof Advised
+                && !Coroutines.areIn(type)
+                && ThreadLocks.areIn(type);
     }
 
     /** It needs the proxy as Spring has made it. */

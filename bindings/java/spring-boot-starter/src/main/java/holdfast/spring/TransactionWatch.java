@@ -2,6 +2,7 @@
 package holdfast.spring;
 
 import holdfast.Store;
+import holdfast.internal.base.Libraries;
 import holdfast.internal.bridge.Bridge;
 import holdfast.internal.spring.locks.SpringLocks;
 import java.util.ArrayList;
@@ -19,6 +20,9 @@ import org.springframework.transaction.support.AbstractTransactionStatus;
 
 /** Lets each store's locks notice transactions, and each transaction manager report its begins and ends. */
 final class TransactionWatch implements BeanPostProcessor, PriorityOrdered {
+    private static final boolean HAS_WEB =
+            Libraries.find("org.springframework.web.context.request.RequestAttributes") != null;
+
     final OuterTransactions outer = new OuterTransactions();
 
     private final boolean hasGuards;
@@ -47,6 +51,7 @@ final class TransactionWatch implements BeanPostProcessor, PriorityOrdered {
         if (!hasGuards) locks.turnGuardsOff();
         locks.watchCompleted(() -> outer.findCompleted() != null);
         locks.watchForeign(ForeignTransactions::isOpen);
+        if (HAS_WEB) locks.watchRequests(WebRequests::atEnd);
         stores.add(locks);
     }
 

@@ -125,9 +125,9 @@ public final class Agent {
         else inbox.executeHereIfIdle(step);
     }
 
-    /** Makes the timer look at the leases now. */
-    public void tickNow() {
-        inbox.execute(() -> conversation.tickWithin(0));
+    /** Renews a lease that has begun to need that, unless it can wait for the timer. */
+    public void renewIfDue(Lease lease) {
+        submit(() -> conversation.renewIfDue(lease));
     }
 
     /** Gives up all grants without releasing them, since their work may still be running. */

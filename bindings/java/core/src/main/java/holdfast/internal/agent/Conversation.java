@@ -323,13 +323,14 @@ final class Conversation {
             Daemons.report(lease::reportRelease);
         } else if (lease.hasEnded()) {
             if (owner == null) leases.remove(lease.id);
-        } else if (lease.needsRenewal && lease.endsWithin(watchdog * 2 / 3)) {
-            renew(lease);
+        } else {
+            renewIfDue(lease);
         }
     }
 
-    private void renew(Lease lease) {
-        if (renewing.add(lease)) extend(lease, watchdog, reply -> renewed(lease));
+    synchronized void renewIfDue(Lease lease) {
+        boolean isDue = lease.needsRenewal && lease.endsWithin(watchdog * 2 / 3) && !lease.hasEnded();
+        if (isDue && renewing.add(lease)) extend(lease, watchdog, reply -> renewed(lease));
     }
 
     private synchronized void renewed(Lease lease) {

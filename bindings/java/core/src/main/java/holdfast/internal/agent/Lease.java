@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 package holdfast.internal.agent;
 
+import holdfast.internal.base.Daemons;
 import holdfast.internal.base.Deadline;
 import holdfast.internal.base.Interrupts;
 import holdfast.internal.base.Moment;
@@ -58,10 +59,37 @@ public final class Lease {
     private volatile GrantWatch watch;
 
     private volatile boolean isMuted;
+    private volatile boolean logsExpiry;
+
+    /** Until this is set, a loss that was signalled a margin ahead of the promise's end counts for nothing. */
+    private volatile boolean isLossFinal;
 
     public void watchBy(GrantWatch added) {
         watch = added;
         if (state.get().phase() == Phase.LOST) reportLoss();
+    }
+
+    /** Call it when the application has seen the loss, or has got its signal, since its work may stop at that. */
+    public void makeLossFinal() {
+        isLossFinal = true;
+        if (state.get().phase() == Phase.LOST) reportLoss();
+    }
+
+    /** Ends the lease as released if it has only its margin left, and the application does not know that. */
+    public boolean releaseInMargin() {
+        UnaryOperator<State> release = old -> isInMargin(old) ? new State(Phase.RELEASED, old.promise(), null) : old;
+        return state.get().phase() == Phase.LOST && state.updateAndGet(release).phase() == Phase.RELEASED;
+    }
+
+    private boolean isInMargin(State checked) {
+        return checked.phase() == Phase.LOST
+                && !isLossFinal
+                && checked.promise().left() > 0;
+    }
+
+    /** Makes the end of a fixed lease a loss for the log too, since the program is expected to unlock before. */
+    public void logExpiry() {
+        logsExpiry = true;
     }
 
     /** Keeps a later loss out of the log. */
@@ -70,7 +98,10 @@ public final class Lease {
     }
 
     void reportLoss() {
-        if (watch != null) watch.lose(isMuted, !needsRenewal && endsWithin(2 * margin));
+        isLossFinal = true;
+        if (watch == null) return;
+        if (!needsRenewal && endsWithin(2 * margin)) watch.expire(isMuted || !logsExpiry);
+        else watch.lose(isMuted);
     }
 
     /** A grant that ends because the program closes its store is neither logged nor counted as lost. */
@@ -154,14 +185,17 @@ public final class Lease {
             State old = state.get();
             State next = step.apply(old);
             if (!state.compareAndSet(old, next)) continue;
-            if (next.phase() == Phase.LOST) {
-                reportLoss();
-                lost.complete(null);
-            }
+            if (next.phase() == Phase.LOST) signalLoss(old, next);
             Doubt doubt = old.doubt();
             if (doubt != null && next.doubt() == null) doubt.settled().complete(null);
             return next;
         }
+    }
+
+    private void signalLoss(State old, State next) {
+        if (!isInMargin(next)) reportLoss();
+        else if (old.phase() == Phase.OPEN) Daemons.after(next.promise().left(), this::makeLossFinal);
+        lost.complete(null);
     }
 
     /** Tells whether the grant is held. After a pause, it waits for the ping that tells. */
@@ -184,6 +218,7 @@ public final class Lease {
     }
 
     public void end(boolean isLost) {
+        if (isLost) isLossFinal = true;
         change(old -> old.endedAs(isLost ? Phase.LOST : Phase.RELEASED));
     }
 }

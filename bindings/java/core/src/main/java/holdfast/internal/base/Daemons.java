@@ -11,6 +11,8 @@ public final class Daemons {
     /** A logger that fails has no other place to be reported. */
     private static final Inbox REPORTS = new Inbox("holdfast-report", failure -> {});
 
+    private static final ScheduledThreadPoolExecutor TIMER = executor("holdfast-later");
+
     static {
         REPORTS.retire(); // so it has a thread only while it has work
     }
@@ -20,6 +22,11 @@ public final class Daemons {
     /** Runs a step that calls a logger or a meter of the application, for a thread that must not wait for those. */
     public static void report(Runnable step) {
         REPORTS.execute(step);
+    }
+
+    /** Runs a step that does not block, after this many milliseconds. */
+    public static void after(long millis, Runnable step) {
+        TIMER.schedule(step, millis, TimeUnit.MILLISECONDS);
     }
 
     public static Thread start(String name, Runnable task) {

@@ -24,12 +24,21 @@ public final class GrantWatch {
         this.breaking = breaking;
     }
 
-    /** It may be repeated. A program may reach its limit, which is a fixed lease or maxHold, on purpose. */
-    public void lose(boolean isMuted, boolean isAtLimit) {
-        tenure.lose();
-        if (isKnown.getAndSet(true) || isMuted || isAtLimit || !Collections.disjoint(names, breaking)) return;
+    /** It may be repeated. */
+    public void lose(boolean isMuted) {
         String advice = "look for a pause of this program, a dead agent, an outage of the store, or a break";
-        EventLog.LOSSES.writeLater(
-                () -> "the lock " + Names.show(names) + " was lost, so another holder may have it; " + advice);
+        report(isMuted, " was lost, so another holder may have it; " + advice);
+    }
+
+    /** Like {@link #lose}, for the end of a fixed lease or of maxHold, which a program may reach on purpose. */
+    public void expire(boolean isMuted) {
+        String advice = "lock without a lease, or give lockOnly to a lock that is meant to run out";
+        report(isMuted, " has outlasted its lease without an unlock, so another holder may have it; " + advice);
+    }
+
+    private void report(boolean isMuted, String event) {
+        tenure.lose();
+        if (isKnown.getAndSet(true) || isMuted || !Collections.disjoint(names, breaking)) return;
+        EventLog.LOSSES.writeLater(() -> "the lock " + Names.show(names) + event);
     }
 }

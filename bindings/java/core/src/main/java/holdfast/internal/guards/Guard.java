@@ -16,7 +16,9 @@ import java.util.stream.Stream;
 public final class Guard {
     private Guard() {}
 
-    public static void send(Connection connection, List<String> stamps, Deadline deadline, TakeOver takeOver) {
+    /** The check runs right after the routine, before any other statement changes the rows. */
+    public static void send(
+            Connection connection, List<String> stamps, Deadline deadline, TakeOver takeOver, Runnable check) {
         Database database = Database.single(connection);
         try {
             List<String> sorted = stamps.stream().sorted().toList();
@@ -30,6 +32,7 @@ public final class Guard {
         } catch (HoldfastException.Retry e) {
             throw SqlErrors.explainSnapshot(e);
         }
+        check.run();
         LockedRows rows = LockedRows.of(connection);
         if (rows != null) rows.addGuard(stamps);
         else Sweep.sometimesThrough(null, database, stamps.size());
@@ -41,6 +44,13 @@ public final class Guard {
                 .map(LockedRows::digestOf)
                 .flatMap(digest -> Stream.of(digest, digest))
                 .toList();
+    }
+
+    /** On MySQL, tells whether the row has this stamp, whatever the snapshot shows, and keeps later holders from it. */
+    public static boolean isLatest(Database database, String stamp) {
+        String read = "SELECT stamp FROM holdfast_guards WHERE name = '" + LockedRows.digestOf(stamp) + "'";
+        String setting = "/*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */ ";
+        return stamp.equals(database.sendPromptly(setting + read + " LOCK IN SHARE MODE"));
     }
 
     /** Without a savepoint, PostgreSQL would answer a commit after a refusal with a silent rollback. */

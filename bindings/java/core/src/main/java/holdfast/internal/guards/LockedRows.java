@@ -6,6 +6,7 @@ import holdfast.internal.jdbc.Framework;
 import holdfast.internal.jdbc.Wrappers;
 import java.sql.Connection;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
@@ -33,6 +34,8 @@ public final class LockedRows {
     private final List<Runnable> endActions = new ArrayList<>();
     /** The stamp of each guard, and the digest of each transaction lock. */
     private Set<String> entries = new LinkedHashSet<>();
+
+    private final Set<String> lockedDigests = new HashSet<>();
 
     /** The caller must see to it that {@link #end} is called, on this thread. */
     public LockedRows(Connection connection, DataSource dataSource) {
@@ -70,7 +73,13 @@ public final class LockedRows {
     }
 
     boolean hasAny(Set<String> digests) {
-        return entries.stream().map(LockedRows::digestOf).anyMatch(digests::contains);
+        return digests.stream().anyMatch(lockedDigests::contains);
+    }
+
+    /** Tells whether the connection's transaction has locked the row of this stamp's name. */
+    static boolean has(Connection connection, String stamp) {
+        LockedRows rows = find(connection);
+        return rows != null && rows.lockedDigests.contains(digestOf(stamp));
     }
 
     private static boolean isStamp(String entry) {
@@ -93,6 +102,7 @@ public final class LockedRows {
     public boolean add(List<String> stampsOrDigests) {
         int before = entries.size();
         entries.addAll(stampsOrDigests);
+        stampsOrDigests.forEach(entry -> lockedDigests.add(digestOf(entry)));
         Sweep.sometimesAfter(this, entries.size() - before);
         return entries.size() > before;
     }
@@ -119,6 +129,8 @@ public final class LockedRows {
     public void rollBackTo(int count) {
         if (count >= entries.size()) return;
         entries = new LinkedHashSet<>(entries.stream().limit(count).toList());
+        lockedDigests.clear();
+        entries.forEach(entry -> lockedDigests.add(digestOf(entry)));
         permission.retain(entries);
     }
 

@@ -14,6 +14,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
 
@@ -58,7 +59,7 @@ public final class Database {
         this.connection = connection;
         String product = productOf(connection);
         isMysql = "MySQL".equals(product) || "MariaDB".equals(product);
-        if (!isMysql && !"PostgreSQL".equals(product)) {
+        if (!canHaveGuards(connection)) {
             String text = "this connection leads to " + product + ", but the guards need PostgreSQL, MySQL or MariaDB";
             String forTests = "; to test Spring's annotations on jdbc:h2:mem:, set holdfast.url=memory:";
             throw HoldfastException.of(
@@ -72,6 +73,15 @@ public final class Database {
         Database database = new Database(connection);
         Shards.requireOne(connection);
         return database;
+    }
+
+    public static boolean canHaveGuards(Connection connection) {
+        return productOf(connection) instanceof String product && product.matches("MySQL|MariaDB|PostgreSQL");
+    }
+
+    /** Tells whether the isolation level of the connection hides the commits after its transaction's first read. */
+    public static boolean hidesCommits(Connection connection) {
+        return call(connection::getTransactionIsolation) >= Connection.TRANSACTION_REPEATABLE_READ;
     }
 
     /** Returns the end of a call's waits, or null if it has no limit. */
@@ -191,6 +201,11 @@ public final class Database {
         throw HoldfastException.of("HF_ETRANSACTION", text);
     }
 
+    /** Tells whether PostgreSQL's driver is known not to have begun the transaction yet. */
+    boolean isIdle() {
+        return "IDLE".equals(stateInDriver());
+    }
+
     private String stateInDriver() {
         Object driver = Wrappers.find(connection, PGJDBC);
         try {
@@ -211,6 +226,22 @@ public final class Database {
                 return firstRow(statement, () -> statement.execute(sql), row -> row.getString(1));
             }
         });
+    }
+
+    /** Like {@link #send}, but on PostgreSQL an error does not fail the application's transaction. */
+    public String ask(String query) {
+        if (isMysql) return send(query);
+        AtomicReference<String> value = new AtomicReference<>();
+        Savepoint.around(this, query, sql -> value.set(call(() -> firstValueOf(sql))));
+        return value.get();
+    }
+
+    private String firstValueOf(String statements) throws SQLException {
+        try (Statement statement = connection.createStatement()) {
+            boolean hasRows = statement.execute(statements);
+            if (!hasRows && !statement.getMoreResults()) return null;
+            return firstRow(statement, () -> true, row -> row.getString(1));
+        }
     }
 
     /** Druid keeps statistics for each text, so there the arguments become parameters. */

@@ -12,9 +12,9 @@ import java.util.List;
  * payment through a gateway, need not follow that transaction.
  */
 public final class WriteWatch {
-    private static final long UNKNOWN = -1;
-    private static final String POSTGRESQL_ROWS =
-            "SELECT 'rows', sum(n_tup_ins + n_tup_upd + n_tup_del) FROM pg_stat_xact_all_tables";
+    public static final long UNKNOWN = -1;
+    private static final String POSTGRESQL_ROWS = "SELECT sum(n_tup_ins + n_tup_upd + n_tup_del) "
+            + "FROM pg_stat_xact_all_tables WHERE current_setting('track_counts')::boolean";
     private static final String MYSQL_STATEMENTS =
             "SHOW SESSION STATUS WHERE Variable_name REGEXP '^Com_(insert|update|delete|replace|load)'";
 
@@ -23,7 +23,6 @@ public final class WriteWatch {
 
     private final Writes before;
 
-    /** The count of a connection is UNKNOWN on another database, and in a transaction that has failed. */
     private record Writes(List<Long> counts, List<Object> unsent) {}
 
     public WriteWatch() {
@@ -41,37 +40,35 @@ public final class WriteWatch {
 
     private Writes writes() {
         if (transaction == null) return null;
-        List<Long> counts = transaction.connections().stream()
-                .map(WriteWatch::countOrUnknown)
-                .toList();
+        List<Long> counts =
+                transaction.connections().stream().map(WriteWatch::count).toList();
         return new Writes(counts, transaction.unsentWrites());
     }
 
-    private static long countOrUnknown(Connection connection) {
+    /** Returns a number that rises with each write. It is UNKNOWN on another database, and after a failure. */
+    public static long count(Connection connection) {
         try {
-            return count(new Database(connection));
+            Database database = new Database(connection);
+            Object sum = database.isMysql
+                    ? database.query(MYSQL_STATEMENTS, WriteWatch::sum)
+                    : database.ask(POSTGRESQL_ROWS);
+            return sum == null ? UNKNOWN : Long.parseLong(sum.toString());
         } catch (HoldfastException e) {
             return UNKNOWN;
         }
     }
 
-    /** On PostgreSQL, a savepoint keeps a refusal from failing the application's transaction. */
-    private static long count(Database database) {
-        if (database.isMysql) return sumOf(database, MYSQL_STATEMENTS);
-        Savepoint savepoint = new Savepoint(database);
+    /** Tells whether the connection's transaction may have written or locked a row. It opens no snapshot. */
+    public static boolean mayHoldRows(Connection connection) {
         try {
-            long count = sumOf(database, POSTGRESQL_ROWS);
-            savepoint.release();
-            return count;
+            Database database = new Database(connection);
+            if (database.isMysql) return MysqlStatus.mayHaveBegun(connection);
+            if (Shards.wraps(connection)) return true;
+            if (database.isIdle()) return false;
+            return Database.hidesCommits(connection) || database.ask("SELECT txid_current_if_assigned()") != null;
         } catch (HoldfastException e) {
-            savepoint.undo(e);
-            throw e;
+            return true;
         }
-    }
-
-    private static long sumOf(Database database, String query) {
-        Long sum = database.query(query, WriteWatch::sum);
-        return sum == null ? UNKNOWN : sum;
     }
 
     private static long sum(ResultSet rows) throws SQLException {

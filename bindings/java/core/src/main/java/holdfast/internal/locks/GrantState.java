@@ -47,8 +47,10 @@ public final class GrantState implements AutoCloseable {
     public volatile List<Connection> guardedConnections = List.of();
     /** Whether a framework's transaction keeps it, also during the callbacks after its commit. */
     public volatile boolean endsWithTransaction;
-    /** Whether it was taken in a read-only transaction that is still open, and that sees only older values. */
-    public volatile boolean hasOldSnapshot;
+    /** Null unless a framework's open transaction has taken it, and has put off its guard. */
+    public volatile PendingGuard pendingGuard;
+    /** Whether it is known that nothing was written under it without a guard. */
+    public volatile boolean hasNoPlainWrites;
 
     /** How often it was guarded. */
     public final AtomicInteger guards = new AtomicInteger();
@@ -96,7 +98,15 @@ public final class GrantState implements AutoCloseable {
         return lease.isHeld();
     }
 
+    /** Like {@link #isHeld}, for an answer that the application gets. */
+    public boolean showHeld() {
+        if (isHeld()) return true;
+        lease.makeLossFinal();
+        return false;
+    }
+
     public CompletableFuture<Void> lost() {
+        lease.makeLossFinal();
         return lease.lost.thenRunAsync(() -> {}, task -> Daemons.start("holdfast-lost", task));
     }
 
@@ -126,7 +136,7 @@ public final class GrantState implements AutoCloseable {
     }
 
     public void requireHeld() {
-        if (!isHeld()) throw HoldfastException.of("HF_LOST", String.join(", ", names) + " is no longer held");
+        if (!showHeld()) throw HoldfastException.of("HF_LOST", String.join(", ", names) + " is no longer held");
     }
 
     public void guard(Connection connection) {
@@ -147,14 +157,34 @@ public final class GrantState implements AutoCloseable {
     }
 
     public void sendGuard(Connection connection, Deadline deadline) {
+        beforeGuard(connection);
+        sendGuard(connection, deadline, () -> {});
+    }
+
+    /** Call it before each guard other than the pending one. */
+    public void beforeGuard(Connection connection) {
+        PendingGuard pending = pendingGuard;
+        if (pending != null) pending.beforeOtherGuard(connection);
+    }
+
+    /** The check runs as soon as the guard has the name's row. */
+    public void sendGuard(Connection connection, Deadline deadline, Runnable check) {
         requireStamps();
         try {
-            Guard.send(connection, stamps(), deadline, new TakeOver(tally(), names));
+            Guard.send(connection, stamps(), deadline, new TakeOver(tally(), names), check);
         } catch (HoldfastException.Stale e) {
             wasRefused = true;
             throw e;
         }
         guards.incrementAndGet();
+    }
+
+    /** Stands in for a guard that would be refused, because the snapshot hides the guard of an inner transaction. */
+    public void checkAfterInnerGuard(Connection connection) {
+        if (isHeld()) return;
+        Database database = new Database(connection);
+        if (!database.isMysql) requireHeld();
+        else if (!Guard.isLatest(database, stamps().getFirst())) sendGuard(connection);
     }
 
     public Tally tally() {
@@ -181,7 +211,7 @@ public final class GrantState implements AutoCloseable {
     /** Makes the client renew a fixed lease, or stop doing so. */
     void setRenewal(boolean isNeeded) {
         lease.needsRenewal = isNeeded;
-        if (isNeeded) agent.tickNow();
+        if (isNeeded) agent.renewIfDue(lease);
     }
 
     void onEnd(Runnable action) {
@@ -190,6 +220,7 @@ public final class GrantState implements AutoCloseable {
 
     /** Frees the name of a lost grant that may never be closed. A later close still reports the loss. */
     CompletableFuture<Reply> abandon() {
+        lease.makeLossFinal();
         onEnd.run();
         return agent.release(lease);
     }
@@ -209,12 +240,12 @@ public final class GrantState implements AutoCloseable {
         return release(Map.of("result", result, "wait", MARK_PATIENCE)).join();
     }
 
-    /** The work of a lost grant may have been cut short, so it is never marked done. */
+    /** Work that knows of a loss may have been cut short, so it is never marked done. */
     private CompletableFuture<Reply> release(Map<String, Object> members) {
         if (isClosed.getAndSet(true)) return completedFuture(CLOSED_BEFORE);
         onEnd.run();
-        if (!endsWithTransaction && reply.has("stamps")) PlainReleases.add(names);
-        if (isHeld()) return agent.release(lease, members);
+        if (!endsWithTransaction && !hasNoPlainWrites && reply.has("stamps")) PlainReleases.add(names);
+        if (isHeld() || lease.releaseInMargin()) return agent.release(lease, members);
         agent.release(lease);
         return completedFuture(LOST_BEFORE);
     }

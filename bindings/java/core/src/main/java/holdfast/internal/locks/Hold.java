@@ -13,6 +13,9 @@ import java.util.stream.Stream;
 
 /** One thread's grant of one name, with a level for each lock() that it has not yet unlocked. */
 public final class Hold {
+    /** How long after the end of a fixed lease the thread's transactions still count as the work under it. */
+    private static final long AFTERMATH = 30_000;
+
     /**
      * What one call has asked for.
      *
@@ -44,11 +47,15 @@ public final class Hold {
     /** Whether a re-entry may pass over a loss. A firm lease is often left to run out on purpose. */
     private boolean isLossKnown;
 
+    /** Whether the thread has gone on to other work without an unlock. */
+    private boolean isLeftBehind;
+
     Hold(GrantState grant, Level first, boolean isBorrowed) {
         this.grant = grant;
         this.first = first;
         this.isBorrowed = isBorrowed;
         isLossKnown = first.isFirm();
+        if (!isBorrowed && !first.isLockOnly()) grant.lease.logExpiry();
         levels.add(first);
         applyLevels();
     }
@@ -84,9 +91,18 @@ public final class Hold {
         return kept != null || (isBorrowed && grant.isHeld());
     }
 
-    /** Tells whether the thread has neither unlocked this exclusive lock nor asked about its loss. */
+    /** Tells whether the thread has neither unlocked this exclusive lock, nor asked about its loss, nor left it. */
     boolean isInUse() {
-        return !isBorrowed && abandoned == null && countTied() > 0;
+        return !isBorrowed && abandoned == null && !isLeftBehind && countTied() > 0;
+    }
+
+    /** Keeps the thread's later transactions from counting as the work under this lock, until it locks again. */
+    public void leaveBehind() {
+        isLeftBehind = true;
+    }
+
+    public boolean hasEndedLongAgo() {
+        return !isRenewed() && grant.lease.endsWithin(-AFTERMATH);
     }
 
     public boolean isRenewed() {
@@ -103,7 +119,7 @@ public final class Hold {
 
     /** Adds a level if the grant is held and covers its mode. Returns false if the caller needs a new grant. */
     boolean reenter(Level level) {
-        if (!grant.isHeld()) return passOverLoss();
+        if (!grant.showHeld()) return passOverLoss();
         boolean isUpgrade = level.mode() == Mode.WRITE && !isWriter();
         if (isUpgrade) return false;
         try {
@@ -112,6 +128,7 @@ public final class Hold {
             return passOverLoss();
         }
         levels.add(level);
+        isLeftBehind = false;
         applyLevels();
         return true;
     }
@@ -144,6 +161,13 @@ public final class Hold {
         kept = first;
     }
 
+    /** A fixed lease limits the work under the lock, and not the wait for the commit. Call it after that work. */
+    public void renewIfOnlyKept() {
+        if (kept == null || !levels.isEmpty() || !grant.isHeld()) return;
+        kept = new Level(first.mode(), 0, false, false);
+        applyLevels();
+    }
+
     void stopKeeping() {
         kept = null;
         settle(first.mode());
@@ -168,8 +192,9 @@ public final class Hold {
     }
 
     /** Frees the name, because the thread knows of the loss and may never unlock. */
-    CompletableFuture<Reply> abandon() {
+    public CompletableFuture<Reply> abandon() {
         isLossKnown = true;
+        if (abandoned == null && grant.pendingGuard instanceof PendingGuard guard) guard.dropUnlessWritten();
         if (abandoned == null) abandoned = isBorrowed ? CompletableFuture.completedFuture(null) : grant.abandon();
         return abandoned;
     }

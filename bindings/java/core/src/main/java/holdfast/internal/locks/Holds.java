@@ -70,6 +70,11 @@ public final class Holds {
         return taken.containsKey(name);
     }
 
+    public boolean isHeld(String name) {
+        Taken entry = taken.get(name);
+        return entry != null && entry.grant().isHeld();
+    }
+
     /** Returns the grant of this name that a transaction of this thread keeps, even a suspended one, or null. */
     public GrantState ofTransaction(String name) {
         Taken entry = taken.get(name);
@@ -163,11 +168,6 @@ public final class Holds {
         } finally {
             if (hold.isEmpty()) remove(new Key(name, mode), hold);
         }
-    }
-
-    /** Tells whether a transaction of this thread keeps a lock, even a transaction that is suspended. */
-    public boolean hasKept() {
-        return holds.values().stream().anyMatch(ofName -> ofName.getFirst().isKept());
     }
 
     /** Ends what {@link Hold#keep} has begun. */

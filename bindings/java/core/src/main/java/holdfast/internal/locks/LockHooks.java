@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 package holdfast.internal.locks;
 
+import java.util.Collection;
 import java.util.Map;
 
 /** Ties the exclusive locks of one store to the transactions of a framework. */
@@ -13,6 +14,12 @@ public interface LockHooks {
 
     /** Tells whether {@link #lock} has thrown this failure, which may be null, so that no unlock is due. */
     boolean hasRefused(RuntimeException failure);
+
+    /**
+     * Tells whether a wait for these names may be part of a deadlock that no server sees, as when a transaction of this
+     * thread has written, locked a row or kept a lock.
+     */
+    boolean mayDeadlock(Collection<String> names);
 
     /** Runs before the application gets a grant. */
     void afterGrant(GrantState grant);

@@ -8,7 +8,12 @@ import java.util.Map;
 /** The inside of a {@code ThreadLock}: the steps with which the calling thread enters and leaves one name. */
 public record NamedLock(StoreClient store, String name, Mode mode) {
     public GrantState grant() {
-        return store.holds().require(name, mode).grant;
+        return hold().grant;
+    }
+
+    /** Returns the hold to which the next unlock belongs. */
+    public Hold hold() {
+        return store.holds().require(name, mode);
     }
 
     public void enter(Map<String, Object> request) throws InterruptedException {
@@ -41,14 +46,21 @@ public record NamedLock(StoreClient store, String name, Mode mode) {
         LockHooks hooks = store.hooks;
         RuntimeException failure = store.holds().failure;
         try {
+            Hold hold = hold();
             RuntimeException refusal = hooks != null && isTied() ? hooks.beforeUnlock(this) : null;
-            store.holds().leave(name, mode);
+            leave();
+            hold.renewIfOnlyKept();
             if (refusal != null) throw refusal;
         } catch (IllegalMonitorStateException e) {
             if (hooks == null || !hooks.hasRefused(failure)) throw withCause(e, failure);
         } catch (HoldfastException.Lost e) {
             throw withCause(e, failure);
         }
+    }
+
+    /** Undoes one {@link #take}. */
+    public void leave() {
+        store.holds().leave(name, mode);
     }
 
     /** In a finally block, the error of an unlock replaces the failure that has led to it. */
@@ -59,13 +71,12 @@ public record NamedLock(StoreClient store, String name, Mode mode) {
 
     /** Tells whether the level of the next unlock concerns transactions. */
     private boolean isTied() {
-        return mode != Mode.READ
-                && !store.holds().require(name, mode).latest(mode).isLockOnly();
+        return mode != Mode.READ && !hold().latest(mode).isLockOnly();
     }
 
     /** Tells whether the thread has only one level that concerns transactions, and no transaction keeps the lock. */
     public boolean isLastLevel() {
-        Hold hold = store.holds().require(name, mode);
+        Hold hold = hold();
         return hold.countTied() == 1 && !hold.isKept();
     }
 
@@ -75,7 +86,16 @@ public record NamedLock(StoreClient store, String name, Mode mode) {
         Hold hold = holds.require(name, mode);
         if (hold.isKept()) return null;
         hold.keep();
-        return () -> holds.stopKeeping(name, mode, hold);
+        store.keptNames.put(name, hold);
+        return () -> {
+            store.keptNames.remove(name, hold);
+            holds.stopKeeping(name, mode, hold);
+        };
+    }
+
+    /** Notes that the thread has found the name free, so that it knows of any loss, and may never unlock. */
+    public void noteFree() {
+        if (holdCount() > 0) hold().leaveBehind();
     }
 
     public int holdCount() {

@@ -2,11 +2,14 @@
 package holdfast.internal.locks;
 
 import holdfast.Holder;
+import holdfast.HoldfastException;
 import holdfast.internal.agent.Agents;
 import holdfast.internal.agent.Reply;
 import holdfast.internal.base.Interrupts;
+import holdfast.internal.base.Note;
 import holdfast.internal.counts.GrantWatch;
 import holdfast.internal.counts.Tally;
+import holdfast.internal.jdbc.Database;
 import holdfast.internal.jdbc.Framework;
 import holdfast.internal.values.Names;
 import holdfast.internal.values.Options;
@@ -18,17 +21,25 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /** The inside of a {@code Store}: its agents, and what each of its threads holds. */
 public final class StoreClient {
+    private static final String KEPT_LOCKS =
+            "a lock that was released may be waiting for a commit, so wait longer with "
+                    + "waitAtMost, or give lockOnly to the locks that protect no rows";
+
     private final ThreadLocal<Holds> holds = ThreadLocal.withInitial(Holds::new);
     public final HeldPermits heldPermits = new HeldPermits();
     private final AtomicBoolean hasWarnedOfOwnGrant = new AtomicBoolean();
     public final Agents agents;
     /** The names whose holders this store is removing now. */
     private final Collection<String> breaking = new ConcurrentLinkedQueue<>();
+
+    /** The names that transactions keep beyond their unlock, with their holds. */
+    public final Map<String, Hold> keptNames = new ConcurrentHashMap<>();
 
     public final Tally tally = new Tally();
     public final PoolWaits poolWaits = new PoolWaits();
@@ -102,9 +113,17 @@ public final class StoreClient {
         if (op.equals("once") && request.get("every") instanceof String every && !request.containsKey("zone")) {
             HostZone.check(every);
         }
+        LockHooks transactions = Options.isLockOnly(request) ? null : hooks;
+        boolean isEndless = !request.containsKey("wait") && holds().findObstacle(names, Long.MAX_VALUE) == null;
+        if (isEndless && transactions != null && transactions.mayDeadlock(names)) request.put("wait", Database.WAIT);
         if (!request.containsKey("wait")) warnOfOwnGrant(names);
         Acquisition acquisition = new Acquisition(agents, op, names, request);
-        return CountedAcquire.around(this, names, () -> awaitAndWatch(acquisition, names));
+        try {
+            return CountedAcquire.around(this, names, () -> awaitAndWatch(acquisition, names));
+        } catch (HoldfastException.Busy e) {
+            if (transactions != null && acquisition.waitLimit() > 0) e.addSuppressed(new Note(KEPT_LOCKS));
+            throw e;
+        }
     }
 
     /** Tries once for names that serve Holdfast itself, and that neither the metrics nor the log show. */

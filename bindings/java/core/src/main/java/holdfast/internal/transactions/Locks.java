@@ -146,8 +146,11 @@ public final class Locks implements AutoCloseable {
 
     /** Returns the stamps to guard. A second guard in one database would wait for this thread's own transaction. */
     List<String> stampsFor(Connection connection) {
-        return grants.stream()
+        List<GrantState> unguarded = grants.stream()
                 .filter(grant -> !hasSuspendedGuard(grant, connection))
+                .toList();
+        unguarded.forEach(grant -> grant.beforeGuard(connection));
+        return unguarded.stream()
                 .flatMap(grant -> grant.stamps().stream())
                 .sorted()
                 .toList();

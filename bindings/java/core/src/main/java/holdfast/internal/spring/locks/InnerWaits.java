@@ -110,7 +110,10 @@ final class InnerWaits {
     }
 
     private Stream<String> ownNames() {
-        return store.holds().grants().filter(grant -> grant.hasOpenGuard).flatMap(grant -> grant.names.stream());
+        return store.holds()
+                .grants()
+                .filter(grant -> grant.hasOpenGuard || grant.pendingGuard != null)
+                .flatMap(grant -> grant.names.stream());
     }
 
     private boolean hasFlag(String name, String kind) {

@@ -20,9 +20,11 @@ import java.util.ArrayDeque;
 import java.util.Collection;
 import java.util.Deque;
 import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
@@ -30,6 +32,10 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 public final class JoinedLocks implements TransactionSynchronization {
     private final Set<GrantState> heldAtBegin = new HashSet<>();
     private final Set<GrantState> guarded = new HashSet<>();
+    private final Set<LateGuard> late = new LinkedHashSet<>();
+    /** They have no guard, so they must still be held at the commit. */
+    private final Set<GrantState> unguarded = new HashSet<>();
+
     private final Deque<Runnable> releases = new ArrayDeque<>();
     /** Null unless a call of {@code Transactions} has begun the transaction. */
     private Locks owner;
@@ -108,11 +114,29 @@ public final class JoinedLocks implements TransactionSynchronization {
     }
 
     boolean hasGuard() {
-        return !guarded.isEmpty() || (!isEnding && owner != null && !owner.grants.isEmpty());
+        return !guarded.isEmpty() || !late.isEmpty() || (!isEnding && owner != null && !owner.grants.isEmpty());
     }
 
     boolean guardsAny(List<String> names) {
-        return guarded.stream().flatMap(grant -> grant.names.stream()).anyMatch(names::contains);
+        return Stream.concat(guarded.stream(), late.stream().map(guard -> guard.grant))
+                .flatMap(grant -> grant.names.stream())
+                .anyMatch(names::contains);
+    }
+
+    /** Sends this guard before the commit, unless it is dropped. */
+    void guardLater(LateGuard guard) {
+        late.add(guard);
+        guard.grant.pendingGuard = guard;
+    }
+
+    void drop(LateGuard guard) {
+        late.remove(guard);
+        guard.grant.pendingGuard = null;
+    }
+
+    /** Returns whether that is new. */
+    boolean requireHeldAtCommit(GrantState grant) {
+        return unguarded.add(grant);
     }
 
     void keep(NamedLock lock) {
@@ -133,7 +157,8 @@ public final class JoinedLocks implements TransactionSynchronization {
     void guard(GrantState grant, List<Connection> connections, Deadline deadline) {
         boolean isFirst = !guarded.contains(grant);
         if (isFirst && grant.hasOpenGuard) return; // a suspended transaction keeps the next holder waiting
-        Reload reload = isFirst && !connections.isEmpty() ? new SessionsReload(grant.refresh) : Reload.NONE;
+        boolean reloads = isFirst && !connections.isEmpty() && grant.pendingGuard == null;
+        Reload reload = reloads ? new SessionsReload(grant.refresh) : Reload.NONE;
         for (Connection each : connections) {
             new ReloadAhead(each, reload).aroundGuard(grant.stamps(), deadline, () -> grant.sendGuard(each, deadline));
         }
@@ -144,9 +169,9 @@ public final class JoinedLocks implements TransactionSynchronization {
 
     /** Does all that {@link #guard} does in the client, but sends no guard. */
     void joinUnguarded(GrantState grant, List<Connection> connections) {
-        SpringUnguarded.checkAtCommit(grant);
+        requireHeldAtCommit(grant);
         if (grant.hasOpenGuard) return;
-        if (!connections.isEmpty()) {
+        if (!connections.isEmpty() && grant.pendingGuard == null) {
             if (!heldAtBegin.contains(grant)) SpringUnguarded.requireNoSnapshot(grant);
             Sessions.refresh(grant.refresh);
         }
@@ -168,6 +193,16 @@ public final class JoinedLocks implements TransactionSynchronization {
         guarded.add(grant);
         grant.hasOpenGuard = true;
         grant.guardedConnections = connections;
+    }
+
+    @Override
+    public void beforeCommit(boolean readOnly) {
+        unguarded.forEach(SpringUnguarded::requireHeld);
+        try {
+            if (!late.isEmpty()) SpringThread.keepingRoutes(() -> late.forEach(LateGuard::send));
+        } catch (RuntimeException e) {
+            throw refuse(e);
+        }
     }
 
     @Override
@@ -194,5 +229,6 @@ public final class JoinedLocks implements TransactionSynchronization {
             grant.guardedConnections = List.of();
         }
         guarded.clear();
+        List.copyOf(late).forEach(this::drop);
     }
 }

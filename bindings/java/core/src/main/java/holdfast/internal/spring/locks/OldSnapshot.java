@@ -4,33 +4,14 @@ package holdfast.internal.spring.locks;
 import holdfast.HoldfastException;
 import holdfast.internal.jdbc.Database;
 import holdfast.internal.jdbc.MysqlStatus;
-import holdfast.internal.jdbc.Shards;
 import holdfast.internal.jdbc.WriteWatch;
-import holdfast.internal.locks.GrantState;
-import holdfast.internal.spring.sessions.Sessions;
 import holdfast.internal.spring.thread.SpringThread;
 import java.sql.Connection;
-import java.util.List;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
-import org.springframework.transaction.support.TransactionSynchronization;
-import org.springframework.transaction.support.TransactionSynchronizationManager;
 
-/**
- * A transaction that has read before a lock, at an isolation level that hides later commits. If it is read-only, it can
- * have no guard that would notice one. So while it lasts, nothing may be written under that lock.
- */
-public record OldSnapshot(GrantState grant) implements TransactionSynchronization {
-    private static final String HAS_USED_TABLE = "SELECT COUNT(*) FROM pg_locks WHERE pid = pg_backend_pid() "
-            + "AND locktype = 'relation' AND relation <> 'pg_locks'::regclass";
-
-    /** Call it right after the lock was taken. */
-    static void watch(GrantState grant) {
-        if (!SpringThread.canObserveEnd() || !isPossible()) return;
-        if (!Sessions.mayHaveRead() && !anyConnection(OldSnapshot::hasRead)) return;
-        grant.hasOldSnapshot = true;
-        TransactionSynchronizationManager.registerSynchronization(new OldSnapshot(grant));
-    }
+/** Tells whether the thread's transaction sees only the data of its first read. */
+final class OldSnapshot {
+    private OldSnapshot() {}
 
     /** Tells whether the thread's transaction is on MySQL, and may have a snapshot already. */
     static boolean existsOnMysql() {
@@ -49,19 +30,11 @@ public record OldSnapshot(GrantState grant) implements TransactionSynchronizatio
 
     /** Tells whether the isolation level of the thread's transaction hides the commits after its first read. */
     static boolean isPossible() {
-        return anyConnection(OldSnapshot::hidesCommits);
+        return anyConnection(Database::hidesCommits);
     }
 
     private static boolean anyConnection(Predicate<Connection> test) {
-        List<Connection> connections = SpringThread.connections();
-        AtomicBoolean isFound = new AtomicBoolean();
-        SpringThread.keepingRoutes(() -> isFound.set(connections.stream().anyMatch(test)));
-        return isFound.get();
-    }
-
-    private static boolean hasRead(Connection connection) {
-        if (!Database.productOf(connection).equals("PostgreSQL")) return hasReadOnMysql(connection);
-        return Shards.wraps(connection) || !"0".equals(new Database(connection).send(HAS_USED_TABLE));
+        return SpringThread.ask(() -> SpringThread.connections().stream().anyMatch(test));
     }
 
     /** Any use of a table counts, since the server does not tell whether that has opened the snapshot. */
@@ -72,20 +45,5 @@ public record OldSnapshot(GrantState grant) implements TransactionSynchronizatio
     private static boolean isAtMysqlsDefault(Connection connection) {
         return Database.productOf(connection).matches("MySQL|MariaDB")
                 && Database.call(connection::getTransactionIsolation) == Connection.TRANSACTION_REPEATABLE_READ;
-    }
-
-    private static boolean hidesCommits(Connection connection) {
-        return Database.call(connection::getTransactionIsolation) >= Connection.TRANSACTION_REPEATABLE_READ;
-    }
-
-    static void forbidCommit(GrantState grant) {
-        String text = "rolled back, because the read-only transaction around it still sees the values from before the "
-                + "lock " + grant.names + "; lock outside that transaction, or give it READ_COMMITTED";
-        SpringThread.forbidCommit(HoldfastException.of("HF_ETRANSACTION", text));
-    }
-
-    @Override
-    public void beforeCompletion() {
-        grant.hasOldSnapshot = false;
     }
 }

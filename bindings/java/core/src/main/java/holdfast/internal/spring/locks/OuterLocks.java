@@ -4,8 +4,6 @@ package holdfast.internal.spring.locks;
 import holdfast.HoldfastException;
 import holdfast.internal.base.Deadline;
 import holdfast.internal.base.Libraries;
-import holdfast.internal.counts.Figure;
-import holdfast.internal.counts.Refusals;
 import holdfast.internal.guards.ReloadAhead;
 import holdfast.internal.jdbc.Database;
 import holdfast.internal.jdbc.Framework;
@@ -17,48 +15,37 @@ import holdfast.internal.spring.sessions.Sessions;
 import holdfast.internal.spring.sessions.SessionsReload;
 import holdfast.internal.spring.thread.SpringConnections;
 import holdfast.internal.spring.thread.SpringThread;
-import java.util.ArrayList;
+import java.sql.Connection;
 import java.util.List;
 
-/** Guards a transaction that begins under locks of {@code Store.asLock}, or refuses it if it can have no guard. */
+/** Guards a transaction that begins under locks of {@code Store.asLock}. */
 record OuterLocks(SpringLocks locks, Holds holds) {
     void guard() {
         JoinedLocks transaction = JoinedLocks.current();
-        List<Hold> unguarded = holds.inUse().stream()
-                .filter(hold -> !hold.grant.hasOpenGuard && transaction.beginUnder(List.of(hold.grant)))
+        List<Hold> inUse = holds.inUse();
+        List<GrantState> grants = inUse.reversed().stream()
+                .map(hold -> hold.grant)
+                .filter(grant -> !grant.hasOpenGuard && transaction.beginUnder(List.of(grant)))
                 .toList();
+        // This transaction may be the work that has outlasted such a lease. The thread's later ones are other work.
+        inUse.stream().filter(Hold::hasEndedLongAgo).forEach(Hold::abandon);
         try {
-            List<GrantState> grants = selectGrants(unguarded);
             if (!grants.isEmpty()) guardNowOrLater(grants);
         } catch (RuntimeException e) {
             transaction.refuse(e);
         }
     }
 
-    private List<GrantState> selectGrants(List<Hold> latestFirst) {
-        List<GrantState> grants = new ArrayList<>();
-        GrantState ended = null;
-        for (Hold hold : latestFirst) {
-            if (hold.isRenewed() || hold.grant.isHeld()) grants.add(0, hold.grant);
-            else ended = hold.grant;
-        }
-        if (ended == null) return grants;
-        String text = "rolled back, because this thread has not unlocked " + ended.names + ", whose lease has ended; "
-                + "lock without a lease, and for a name that is to stay taken, use store.lock with Option.minHold";
-        holds.failure = Refusals.countAs(ended.tally(), Figure.TX_STALE, HoldfastException.of("HF_LOST", text));
-        throw holds.failure;
-    }
-
     /** Without guards, nothing must make a lazy router choose its database. */
     private void guardNowOrLater(List<GrantState> grants) {
         if (!locks.hasGuards() && Libraries.HAS_SPRING_JDBC && SpringConnections.routesLazily()) {
             Sessions.refresh(GrantState.refreshOf(grants));
-            grants.forEach(SpringUnguarded::checkAtCommit);
+            grants.forEach(JoinedLocks.current()::requireHeldAtCommit);
         } else if (locks.hasGuards() && OldSnapshot.isPossible()) {
             reloadAndGuardLater(grants);
         } else {
             for (GrantState grant : grants)
-                send(grant, () -> locks.sendGuards(List.of(grant), Deadline.in(Database.WAIT)));
+                send(grant, () -> locks.sendGuards(List.of(grant), locks.ownConnections(), Deadline.in(Database.WAIT)));
         }
     }
 
@@ -82,13 +69,18 @@ record OuterLocks(SpringLocks locks, Holds holds) {
         int guardsAtBegin = grant.guards.get();
         SpringThread.beforeCommit(() -> {
             if (grant.hasOpenGuard) return;
-            if (grant.guards.get() != guardsAtBegin) grant.requireHeld();
-            else
-                send(grant, () -> {
-                    reloads.forEach(each -> each.requireNoHolder(grant.stamps()));
-                    locks.connectionsToGuard().forEach(grant::sendGuard);
-                });
+            List<Connection> able = locks.ownConnections().stream()
+                    .filter(Database::canHaveGuards)
+                    .toList();
+            if (able.isEmpty()) SpringUnguarded.requireHeld(grant);
+            else if (grant.guards.get() != guardsAtBegin) send(grant, () -> able.forEach(grant::checkAfterInnerGuard));
+            else send(grant, () -> guardUnlessOutdated(grant, reloads, able));
         });
+    }
+
+    private static void guardUnlessOutdated(GrantState grant, List<ReloadAhead> reloads, List<Connection> connections) {
+        reloads.forEach(each -> each.requireNoHolder(grant.stamps()));
+        connections.forEach(grant::sendGuard);
     }
 
     private void send(GrantState grant, Runnable guard) {
@@ -96,6 +88,8 @@ record OuterLocks(SpringLocks locks, Holds holds) {
             guard.run();
         } catch (HoldfastException e) {
             String text = e.getMessage() + "; this transaction began under the lock " + grant.names.get(0);
+            if (!grant.isHeld()) text += ", which has ended without an unlock";
+            text += SpringLocks.OR_LOCK_ONLY;
             if (e.code().equals("HF_EUNSUPPORTED")) text += Framework.CURRENT.adviceWithoutGuards();
             holds.failure = HoldfastException.of(e.code(), text, e);
             throw holds.failure;

@@ -11,6 +11,7 @@ import holdfast.internal.counts.Refusals;
 import holdfast.internal.jdbc.Database;
 import holdfast.internal.locks.CountedAcquire;
 import holdfast.internal.locks.GrantState;
+import holdfast.internal.locks.Hold;
 import holdfast.internal.locks.Holds;
 import holdfast.internal.locks.LockHooks;
 import holdfast.internal.locks.Mode;
@@ -28,15 +29,19 @@ import holdfast.internal.values.Refresh;
 import java.sql.Connection;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /** Ties a thread's locks to the transactions that Spring begins and commits. All threads may share it. */
 public final class SpringLocks implements LockHooks {
+    static final String OR_LOCK_ONLY = "; if that lock protects no rows, give it lockOnly";
+
     private final SpringWarnings warnings = new SpringWarnings();
 
     private final StoreClient store;
@@ -44,13 +49,14 @@ public final class SpringLocks implements LockHooks {
     private volatile boolean hasGuards = true;
     private volatile BooleanSupplier isAfterEnd = () -> false;
     private volatile BooleanSupplier isInForeign = () -> false;
+    private volatile Consumer<Runnable> atEndOfRequest = action -> {};
 
     private SpringLocks(StoreClient store) {
         this.store = store;
         waits = new InnerWaits(store);
     }
 
-    /** Makes each exclusive {@link NamedLock} of a store guard the transaction around it, and last until that ends. */
+    /** Makes each exclusive {@link NamedLock} of a store guard and outlast the transactions that write under it. */
     public static SpringLocks install(StoreClient store) {
         if (store.hooks == null) store.hooks = new SpringLocks(store);
         return (SpringLocks) store.hooks;
@@ -94,6 +100,11 @@ public final class SpringLocks implements LockHooks {
         this.isInForeign = isInForeign;
     }
 
+    /** Keeps a fixed lease that is never unlocked from guarding the transactions of the thread's later requests. */
+    public void watchRequests(Consumer<Runnable> atEndOfRequest) {
+        this.atEndOfRequest = atEndOfRequest;
+    }
+
     private void checkForeign() {
         if (!isInForeign.getAsBoolean()) return;
         String text = caller() + " locks inside @DSTransactional, so the lock would be free before the commit; "
@@ -109,7 +120,7 @@ public final class SpringLocks implements LockHooks {
         if (!SpringThread.canObserveEnd() || grants.stream().allMatch(grant -> grant.hasOpenGuard)) return;
         if (!JoinedLocks.current().beginUnder(grants)) return;
         try {
-            if (SpringThread.canWrite()) guard(grants);
+            if (SpringThread.canWrite()) guard(grants, ownConnections(), Deadline.in(Database.WAIT));
             else Sessions.refresh(GrantState.refreshOf(grants));
         } catch (RuntimeException e) {
             SpringThread.forbidCommit(e);
@@ -129,14 +140,17 @@ public final class SpringLocks implements LockHooks {
     /** Like {@link #afterBegin(List)}, for the locks of an earlier transaction and of {@code Store.asLock}. */
     public void afterBegin() {
         Holds holds = store.holds();
-        if (SpringThread.canWrite()) SpringRivals.afterBegin();
-        if (!hasGuards && SpringThread.canWrite()) {
-            holds.grants().filter(grant -> grant.hasOpenGuard).forEach(SpringUnguarded::checkAtCommit);
+        if (SpringThread.canWrite()) {
+            TransactionPhase.afterBegin();
+            SpringRivals.afterBegin();
         }
-        if (SpringThread.canWrite())
-            holds.grants().filter(grant -> grant.hasOldSnapshot).forEach(OldSnapshot::forbidCommit);
+        if (!hasGuards && SpringThread.canWrite()) {
+            holds.grants()
+                    .filter(grant -> grant.hasOpenGuard)
+                    .forEach(grant -> JoinedLocks.current().requireHeldAtCommit(grant));
+        }
         List<GrantState> grants = holds.grants()
-                .filter(grant -> grant.endsWithTransaction && !grant.hasOpenGuard)
+                .filter(grant -> grant.endsWithTransaction && !grant.hasOpenGuard && grant.pendingGuard == null)
                 .toList();
         if (!grants.isEmpty()) afterBegin(grants);
         if (SpringThread.canWrite() && !holds.inUse().isEmpty()) new OuterLocks(this, holds).guard();
@@ -147,31 +161,41 @@ public final class SpringLocks implements LockHooks {
      * transaction cannot commit.
      */
     public void guard(List<GrantState> grants) {
-        guard(grants, Deadline.in(Database.WAIT));
+        guard(grants, connectionsToGuard(), Deadline.in(Database.WAIT));
     }
 
-    private void guard(List<GrantState> grants, Deadline deadline) {
+    private void guard(List<GrantState> grants, List<Connection> connections, Deadline deadline) {
         try {
-            sendGuards(grants, deadline);
+            sendGuards(grants, connections, deadline);
         } catch (RuntimeException e) {
             throw JoinedLocks.current().refuse(e);
         }
     }
 
-    void sendGuards(List<GrantState> grants, Deadline deadline) {
-        SpringThread.keepingRoutes(() -> guardConnections(grants, deadline));
+    /** In a database that can have no guards, a transaction only checks before its commit that it has the lock. */
+    void sendGuards(List<GrantState> grants, List<Connection> connections, Deadline deadline) {
+        JoinedLocks transaction = JoinedLocks.current();
+        SpringThread.keepingRoutes(() -> {
+            List<Connection> able =
+                    connections.stream().filter(Database::canHaveGuards).toList();
+            for (GrantState grant : grants) {
+                if (!hasGuards) transaction.joinUnguarded(grant, connections);
+                else if (!able.isEmpty() || connections.isEmpty()) transaction.guard(grant, able, deadline);
+                else if (transaction.requireHeldAtCommit(grant)) Sessions.refresh(grant.refresh);
+            }
+        });
     }
 
-    private void guardConnections(List<GrantState> grants, Deadline deadline) {
-        List<Connection> connections = connectionsToGuard();
-        for (GrantState grant : grants) {
-            if (hasGuards) JoinedLocks.current().guard(grant, connections, deadline);
-            else JoinedLocks.current().joinUnguarded(grant, connections);
-        }
+    private List<Connection> connectionsToGuard() {
+        return SpringThread.ask(() ->
+                SpringThread.connections().stream().filter(this::needsGuard).toList());
     }
 
-    List<Connection> connectionsToGuard() {
-        return SpringThread.connections().stream().filter(this::needsGuard).toList();
+    /** Leaves out the connections of other managers, whose transactions this one has suspended. */
+    List<Connection> ownConnections() {
+        return connectionsToGuard().stream()
+                .filter(each -> !TransactionPhase.isSuspended(each))
+                .toList();
     }
 
     /** A test in memory has no guards. In afterCommit(), a connection may be back in autocommit. */
@@ -186,9 +210,11 @@ public final class SpringLocks implements LockHooks {
         return SpringThread.canObserveEnd() && JoinedLocks.current().hasGuard();
     }
 
-    /** Tells whether a transaction of this thread keeps a lock. */
-    public boolean keepsAny() {
-        return store.holds().grants().anyMatch(grant -> grant.endsWithTransaction);
+    /** A transaction that keeps one of the names may also be waiting for this thread, which runs its task. */
+    @Override
+    public boolean mayDeadlock(Collection<String> names) {
+        if (names.stream().anyMatch(store.keptNames::containsKey)) return true;
+        return store.holds().grants().anyMatch(grant -> grant.endsWithTransaction) || TransactionPhase.mayHoldRows();
     }
 
     /** Returns the grant that a transaction of this thread keeps, even a suspended or a completed one, or null. */
@@ -307,18 +333,24 @@ public final class SpringLocks implements LockHooks {
         if (owned != null) return owned;
         GrantState kept = keptGrant(name);
         if (kept != null && store.holds().latest(name, Mode.MUTEX) == null) {
-            guard(List.of(kept), deadline);
+            guard(List.of(kept), connectionsToGuard(), deadline);
             return kept;
         }
         NamedLock lock = new NamedLock(store, name, Mode.MUTEX);
         request.put("wait", wait);
-        lockAndGuard(lock, request, deadline);
+        keepAndGuard(lock, takeAndWatch(lock, request), deadline);
         GrantState grant = lock.grant();
-        lock.unlock();
+        lock.leave();
         return grant;
     }
 
-    /** Two transactions that keep their locks can wait for each other, so a second lock's wait needs a limit. */
+    /** Call it when a method that has joined with these names has ended, so that its leases last until the commit. */
+    public void afterJoinedWork(List<String> names) {
+        for (String name : names) {
+            if (store.holds().latest(name, Mode.MUTEX) instanceof Hold hold) hold.renewIfOnlyKept();
+        }
+    }
+
     @Override
     public void lock(NamedLock lock, Map<String, Object> options) throws InterruptedException {
         if (Options.isLockOnly(options)) lockOnly(lock, options);
@@ -339,12 +371,12 @@ public final class SpringLocks implements LockHooks {
         Map<String, Object> request = new HashMap<>(options);
         if (!store.holds().hasTaken(lock.name())) checkForeign();
         Deadline limit = Database.limitOf(request);
-        if (store.holds().hasKept()) request.putIfAbsent("wait", Database.WAIT);
         try {
-            if (SpringThread.canWrite()) lockAndGuard(lock, request, limit);
+            if (SpringThread.canWrite()) lockInTransaction(lock, request, limit);
             else lockWithoutGuard(lock, request);
             if (isAfterEnd.getAsBoolean() && lock.grant().lateWrites == null)
                 lock.grant().lateWrites = LateWrites.watch();
+            if (!lock.hold().isRenewed()) atEndOfRequest.accept(lock.hold()::leaveBehind);
         } catch (RuntimeException e) {
             if (e instanceof HoldfastException.Busy && SpringThread.hasTransaction()) checkPool(lock.name());
             if (SpringThread.canObserveEnd()) noteFailure(lock, options, e);
@@ -352,14 +384,16 @@ public final class SpringLocks implements LockHooks {
         }
     }
 
-    /** A retry would wait for the lock, so it does not take one that the work has only tried. */
     private void noteFailure(NamedLock lock, Map<String, Object> options, RuntimeException failure) {
         JoinedLocks transaction = JoinedLocks.current();
         transaction.lockFailure = failure;
+        if (failure instanceof HoldfastException.Retry) takeFirstInRetry(transaction, lock, options);
+    }
+
+    /** A retry would wait for the lock, so it does not take one that the work has only tried. */
+    private void takeFirstInRetry(JoinedLocks transaction, NamedLock lock, Map<String, Object> options) {
         boolean mayWait = !Long.valueOf(0).equals(options.get("wait"));
-        if (failure instanceof HoldfastException.Retry && lock.mode() == Mode.MUTEX && mayWait) {
-            transaction.noteRefusedMutexes(store, List.of(lock.name()), options);
-        }
+        if (lock.mode() == Mode.MUTEX && mayWait) transaction.noteRefusedMutexes(store, List.of(lock.name()), options);
     }
 
     @Override
@@ -367,27 +401,21 @@ public final class SpringLocks implements LockHooks {
         return failure != null && SpringThread.canObserveEnd() && JoinedLocks.current().lockFailure == failure;
     }
 
+    /** Spring also keeps a session for a web request, a read-only transaction, SUPPORTS and NOT_SUPPORTED. */
     private void lockWithoutGuard(NamedLock lock, Map<String, Object> request) throws InterruptedException {
         lock.take(request);
         try {
-            if (lock.isLastLevel()) forgetEarlierReads(lock.grant());
+            if (lock.isLastLevel()) Sessions.refresh(lock.grant().refresh);
         } catch (RuntimeException e) {
             lock.unlock();
             throw e;
         }
     }
 
-    /** Spring also keeps a session for a web request, a read-only transaction, SUPPORTS and NOT_SUPPORTED. */
-    private static void forgetEarlierReads(GrantState grant) {
-        OldSnapshot.watch(grant);
-        Sessions.refresh(grant.refresh);
-    }
-
     @Override
     public void afterGrant(GrantState grant) {
         if (!grant.isLockOnly()) checkForeign();
-        if (grant.isLockOnly()) Sessions.refresh(grant.refresh);
-        else if (!SpringThread.canWrite()) forgetEarlierReads(grant);
+        if (grant.isLockOnly() || !SpringThread.canWrite()) Sessions.refresh(grant.refresh);
         else if (JoinedLocks.current().isRunning()) watchClose(grant);
     }
 
@@ -400,39 +428,68 @@ public final class SpringLocks implements LockHooks {
     }
 
     /** The deadline is null if the caller has given no limit. */
-    private void lockAndGuard(NamedLock lock, Map<String, Object> request, Deadline deadline)
+    private void lockInTransaction(NamedLock lock, Map<String, Object> request, Deadline deadline)
             throws InterruptedException {
+        Runnable check = takeAndWatch(lock, request);
+        GrantState grant = lock.grant();
+        if (grant.pendingGuard instanceof LateGuard pending && pending.transaction.isRunning()) return;
+        List<Connection> connections = connectionsToGuard();
+        boolean isNew = lock.isLastLevel() && !grant.hasOpenGuard && grant.pendingGuard == null;
+        boolean isLate = isNew && LateGuard.isPossible(connections);
+        if (isLate) guardLater(lock, new LateGuard(grant, connections, request), check);
+        else keepAndGuard(lock, check, deadline);
+    }
+
+    /** Returns the check for other holders that a snapshot would hide. */
+    private Runnable takeAndWatch(NamedLock lock, Map<String, Object> request) throws InterruptedException {
         Map<String, Object> noted = new HashMap<>(request);
-        Runnable check = isHeld(lock) ? () -> {} : SpringRivals.watch(store, List.of(lock.name()), noted);
+        boolean isHeld = store.holds().isHeld(lock.name());
+        Runnable check = isHeld ? () -> {} : SpringRivals.watch(store, List.of(lock.name()), noted);
         lock.take(noted);
+        return check;
+    }
 
-        JoinedLocks.current().keep(lock);
+    private void guardLater(NamedLock lock, LateGuard guard, Runnable requireNoRival) {
         try {
-            requireNoRival(check);
-            guard(List.of(lock.grant()), deadline == null ? Deadline.in(Database.WAIT) : deadline);
+            SpringThread.keepingRoutes(() -> guard.begin(hasGuards, requireNoRival));
         } catch (RuntimeException e) {
-            lock.unlock();
-            throw e;
+            lock.leave();
+            throw guard.transaction.refuse(e);
+        }
+        guard.transaction.guardLater(guard);
+    }
+
+    private void keepAndGuard(NamedLock lock, Runnable requireNoRival, Deadline deadline) {
+        JoinedLocks transaction = JoinedLocks.current();
+        transaction.keep(lock);
+        try {
+            requireNoRival.run();
+            Deadline limit = deadline == null ? Deadline.in(Database.WAIT) : deadline;
+            sendGuards(List.of(lock.grant()), connectionsToGuard(), limit);
+        } catch (RuntimeException e) {
+            lock.leave();
+            throw transaction.refuse(withLockOnly(e));
         }
     }
 
-    private boolean isHeld(NamedLock lock) {
-        return store.holds().grants().anyMatch(grant -> grant.isHeld() && grant.names.contains(lock.name()));
-    }
-
-    private static void requireNoRival(Runnable check) {
-        try {
-            check.run();
-        } catch (RuntimeException e) {
-            throw JoinedLocks.current().refuse(e);
-        }
+    private static RuntimeException withLockOnly(RuntimeException error) {
+        if (!(error instanceof HoldfastException refusal)) return error;
+        return HoldfastException.of(refusal.code(), refusal.getMessage() + OR_LOCK_ONLY, refusal);
     }
 
     @Override
     public RuntimeException beforeUnlock(NamedLock lock) {
         RuntimeException refusal = LateWrites.undo(lock.grant());
-        if (lock.isLastLevel() && SpringThread.canWrite()) keepEarlierLock(lock);
+        if (!lock.isLastLevel()) return refusal;
+        if (lock.grant().pendingGuard instanceof LateGuard guard) keepIfWritten(lock, guard);
+        else if (SpringThread.canWrite()) keepEarlierLock(lock);
         return refusal;
+    }
+
+    private void keepIfWritten(NamedLock lock, LateGuard guard) {
+        if (!guard.dropUnlessWritten()) return;
+        guard.transaction.keep(lock);
+        takeFirstInRetry(guard.transaction, lock, guard.options);
     }
 
     /** If a lock from before the transaction has no guard there, it must still be held at the commit. */

@@ -7,26 +7,15 @@ import holdfast.internal.counts.Refusals;
 import holdfast.internal.jdbc.SqlErrors;
 import holdfast.internal.locks.GrantState;
 import holdfast.internal.spring.sessions.Sessions;
-import org.springframework.transaction.support.TransactionSynchronization;
-import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /** The checks that are left for a transaction that keeps a lock until its commit, but may send no guard. */
-public record SpringUnguarded(GrantState grant) implements TransactionSynchronization {
-
-    /** Spring keeps its callbacks in a set, so each grant is checked only once. */
-    static void checkAtCommit(GrantState grant) {
-        TransactionSynchronizationManager.registerSynchronization(new SpringUnguarded(grant));
-    }
-
-    @Override
-    public void beforeCommit(boolean readOnly) {
-        requireHeld(grant);
-    }
+public final class SpringUnguarded {
+    private SpringUnguarded() {}
 
     public static void requireHeld(GrantState grant) {
         if (grant.isHeld()) return;
         String text = "rolled back, because the lock " + grant.names + " was lost, and the transaction has no guard; "
-                + "repeat the call, and lock without a lease";
+                + "repeat the call, and lock without a lease" + SpringLocks.OR_LOCK_ONLY;
         throw Refusals.countAs(grant.tally(), Figure.TX_STALE, HoldfastException.of("HF_LOST", text));
     }
 

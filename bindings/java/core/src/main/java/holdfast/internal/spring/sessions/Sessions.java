@@ -113,6 +113,11 @@ public final class Sessions {
         return writes;
     }
 
+    /** Tells whether the commit may send writes that the database has not seen yet. */
+    public static boolean mayHaveUnsentWrites() {
+        return hasUnknown() || !unsentWrites().isEmpty();
+    }
+
     /** Tells whether entities have unsaved changes. */
     static boolean haveChanges() {
         return Libraries.HAS_RECENT_HIBERNATE

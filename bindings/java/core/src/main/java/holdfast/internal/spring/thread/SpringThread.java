@@ -6,6 +6,8 @@ import holdfast.internal.base.Libraries;
 import java.sql.Connection;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Supplier;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
@@ -36,6 +38,13 @@ public final class SpringThread {
     public static void keepingRoutes(Runnable statements) {
         if (Libraries.HAS_SPRING_JDBC) SpringConnections.keepingRoutes(statements);
         else statements.run();
+    }
+
+    /** Like {@link #keepingRoutes}, for a question to the connections. */
+    public static <T> T ask(Supplier<T> question) {
+        AtomicReference<T> answer = new AtomicReference<>();
+        keepingRoutes(() -> answer.set(question.get()));
+        return answer.get();
     }
 
     /** Returns the transaction's first callback of this type. */

@@ -115,6 +115,7 @@ public final class ManagerTransaction extends OwnedTransaction {
         try {
             manager.commit(status);
         } catch (RuntimeException e) {
+            if (e instanceof HoldfastException.Retry) throw e; // a guard's refusal may have rolled the locks back
             if (rows != null && rows.failure != null) throw rows.failure;
             // JPA flushes inside the commit, and has errors of its own there, such as that of an outdated version.
             boolean isOfDriver = Causes.of(e).anyMatch(SQLException.class::isInstance);

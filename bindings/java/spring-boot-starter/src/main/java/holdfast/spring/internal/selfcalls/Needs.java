@@ -16,6 +16,7 @@ import org.springframework.util.StringUtils;
 /** What a method gets only through its proxy, as texts that can be compared with what its caller has got. */
 final class Needs {
     static final String LOCK = "@Locked:";
+    static final String THREAD_LOCK = LOCK + "by hand";
     static final String TRANSACTION_LOCK = "@TransactionLock:";
     static final String MARK = "@Once:";
     static final String REFRESH = "refresh:";

@@ -30,6 +30,12 @@ public final class SelfCalls {
         Frame repeated() {
             return new Frame(body, arguments, given, true);
         }
+
+        Frame underThreadLock() {
+            Set<String> more = new HashSet<>(given);
+            more.add(Needs.THREAD_LOCK);
+            return new Frame(body, arguments, more, isRepeated);
+        }
     }
 
     private final Function<Method, TransactionAttribute> transactions;
@@ -82,8 +88,9 @@ public final class SelfCalls {
     private void walk(Frame caller, Set<Frame> seen) {
         if (!seen.add(caller)) return;
         reached.add(caller.body);
+        Set<Invocation> underLock = ThreadLocks.callsUnderLock(caller.body.calls());
         for (Invocation call : caller.body.calls()) {
-            Frame called = frameOf(call, caller);
+            Frame called = frameOf(call, underLock.contains(call) ? caller.underThreadLock() : caller);
             if (called == null) continue;
             if (seen.contains(called)) called = called.repeated();
             String problem = call.receiver == null ? null : problemOf(called);

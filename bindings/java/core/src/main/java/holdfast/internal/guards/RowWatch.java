@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: MIT
+package holdfast.internal.guards;
+
+import holdfast.HoldfastException;
+import holdfast.internal.jdbc.Database;
+import holdfast.internal.jdbc.Savepoint;
+import holdfast.internal.jdbc.SqlErrors;
+import java.sql.Connection;
+import java.util.function.Consumer;
+
+/**
+ * Makes a guard after the work as strict as one before it. An earlier holder that has lost the lock may still commit
+ * while the work runs, and its stamp is no reason for the guard to refuse. So the lock's row must be unchanged too.
+ *
+ * <p>Above READ COMMITTED, the guard itself refuses a row that is newer than the snapshot. Nothing is read at the lock
+ * there, because that would open the snapshot.
+ */
+public final class RowWatch {
+    private static final long COUNT_MASK = (1 << 24) - 1;
+
+    private final Database database;
+    private final String stamp;
+    /** Null above READ COMMITTED. */
+    private final Row atLock;
+    /** The row that another guard of the same grant has replaced, or null. */
+    private Row replaced;
+
+    /** The version is MySQL's count of guards, or the transaction of PostgreSQL that has written the row. */
+    private record Row(long version, String stamp) {
+        static final Row ABSENT = new Row(0, "");
+    }
+
+    /** Call it right after the lock was taken, and before the work reads. */
+    public RowWatch(Connection connection, String stamp) {
+        database = Database.single(connection);
+        this.stamp = stamp;
+        atLock = Database.hidesCommits(connection) ? null : read(database, "");
+    }
+
+    /** Call it before the grant is guarded in any other way, since that changes the row too. */
+    public void beforeOtherGuard(Connection connection) {
+        if (!Database.canHaveGuards(connection)) return;
+        Database other = new Database(connection);
+        if (!other.address().equals(database.address())) return;
+        Savepoint snapshot = other.isMysql ? Savepoint.ifPossible(other) : null;
+        Row row = read(other, "");
+        if (snapshot != null) snapshot.rollBack(); // it closes a snapshot that this read has opened
+        if (!row.stamp.equals(stamp)) replaced = row;
+    }
+
+    /**
+     * Guards the transaction, or throws {@link HoldfastException.Retry} if its work may have missed a holder.
+     *
+     * @param guard sends the guard, and runs the given check right after it
+     * @return false if there can be no guard, because the snapshot hides that of an inner transaction
+     */
+    public boolean guard(Consumer<Runnable> guard) {
+        boolean hasRow = LockedRows.has(database.connection, stamp);
+        if (replaced != null) {
+            Row seen = atLock != null ? atLock : read(database, "");
+            requireUnchanged(seen.equals(replaced) || seen.stamp.equals(stamp));
+            if (atLock == null && !hasRow) return false;
+        }
+        guard.accept(atLock == null || replaced != null || hasRow ? () -> {} : prepareCheck());
+        return true;
+    }
+
+    /** A row that the guard has inserted had no holder in the meantime, although it may have been pruned. */
+    private Runnable prepareCheck() {
+        if (database.isMysql) {
+            return () -> {
+                long count = read(database, "").version & COUNT_MASK;
+                requireUnchanged(count == 1 || count == (atLock.version + 1 & COUNT_MASK));
+            };
+        }
+        boolean isSame = !atLock.equals(Row.ABSENT) && atLock.equals(read(database, " FOR UPDATE SKIP LOCKED"));
+        return () -> requireUnchanged(isSame || "0".equals(select(database, "xmax", "")));
+    }
+
+    private Row read(Database source, String clause) {
+        String text = select(source, "CONCAT(" + (source.isMysql ? "uses" : "xmin") + ", ' ', stamp)", clause);
+        if (text == null) return Row.ABSENT;
+        String[] parts = text.split(" ", -1);
+        return new Row(Long.parseLong(parts[0]), parts[1]);
+    }
+
+    /** A digest needs no escaping. */
+    private String select(Database source, String value, String clause) {
+        String name = LockedRows.digestOf(stamp);
+        return source.ask("SELECT " + value + " FROM holdfast_guards WHERE name = '" + name + "'" + clause);
+    }
+
+    private static void requireUnchanged(boolean isUnchanged) {
+        if (isUnchanged) return;
+        String text = "another holder of the lock has committed, and this transaction may have missed its writes";
+        throw HoldfastException.of("HF_RETRY", text + SqlErrors.REPEAT + ". To avoid this, " + SqlErrors.LOCK_FIRST);
+    }
+}

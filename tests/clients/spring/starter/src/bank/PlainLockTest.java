@@ -1,0 +1,299 @@
+// SPDX-License-Identifier: MIT
+package bank;
+
+import static bank.Support.assertCode;
+import static bank.Support.await;
+import static bank.Support.inBackground;
+import static bank.Support.inCrowd;
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+import static java.util.concurrent.TimeUnit.SECONDS;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
+
+import holdfast.Grant;
+import holdfast.HoldfastException;
+import holdfast.Option;
+import holdfast.Store;
+import holdfast.ThreadLock;
+import java.sql.Connection;
+import java.sql.PreparedStatement;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.Future;
+import javax.sql.DataSource;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.boot.test.context.SpringBootTest;
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.datasource.DriverManagerDataSource;
+import org.springframework.jdbc.support.JdbcTransactionManager;
+import org.springframework.transaction.annotation.Transactional;
+import org.springframework.transaction.support.TransactionTemplate;
+
+/** A lock of Store.asLock concerns only the transactions that write under it. */
+@SpringBootTest(
+        classes = Bank.class,
+        properties = {"holdfast.url=memory:", "holdfast.guards.install=true"})
+class PlainLockTest extends Habits {
+    static class ByHand {
+        @Autowired private Store store;
+
+        public void wrong() {
+            ThreadLock lock = store.asLock("voucher");
+            lock.lock();
+            try {
+                order();
+            } finally {
+                lock.unlock();
+            }
+        }
+
+        public void afterTheLock() {
+            ThreadLock lock = store.asLock("voucher");
+            lock.lock();
+            lock.unlock();
+            order();
+        }
+
+        @Transactional
+        public void inTransaction() {
+            store.asLock("voucher").lock();
+            order();
+        }
+
+        @Transactional
+        public void order() {}
+    }
+
+    private boolean isLocked() {
+        return store.asLock(id).isLocked();
+    }
+
+    private int add() {
+        return jdbc.update("UPDATE account SET balance = ? WHERE id = ?", balance() + 1, id);
+    }
+
+    private int audit() throws Exception {
+        return teller.inNewTransaction(this::insert);
+    }
+
+    @Test
+    void withoutAWriteItIsNeitherKeptNorRefused() throws Exception {
+        teller.atRepeatableRead(() -> {
+            balance();
+            depositAsRival();
+            underLock(this::balance);
+            assertFalse(isLocked());
+            return jdbc.update("INSERT INTO account (id, balance) VALUES (?, 0)", "other" + id);
+        });
+    }
+
+    @Test
+    void itsOwnEarlierUseIsNoRival() throws Exception {
+        teller.atRepeatableRead(() -> underLock(this::balance) + underLock(this::add) + underLock(this::add));
+        assertEquals(2, balance());
+    }
+
+    @Test
+    void aStatementOrAChangedEntityKeepsIt() throws Exception {
+        for (Callable<?> write : List.<Callable<?>>of(this::add, this::deposit)) {
+            assertTrue(teller.withoutLock(() -> underLock(write) != null && isLocked()));
+            assertFalse(isLocked());
+        }
+    }
+
+    @Test
+    void aHolderThatHasLostItCannotCommit() {
+        assertCode("HF_STALE", () -> teller.atReadCommitted(() -> underLock(() -> {
+            store.forceUnlock(id);
+            depositAsRival();
+            return add();
+        })));
+        assertEquals(1, balance());
+    }
+
+    /** The earlier holder has lost the lock after its guard, and commits when the next holder has already read. */
+    @ParameterizedTest
+    @CsvSource({"true,true,false", "true,false,false", "true,true,true", "false,true,false", "false,true,true"})
+    void anEarlierHoldersLateCommitIsNotOverwritten(boolean readsCommitted, boolean hasRow, boolean audits)
+            throws Exception {
+        if (hasRow) teller.locked(id, () -> null);
+        try (Connection earlier = jdbc.getDataSource().getConnection();
+                PreparedStatement update = earlier.prepareStatement("UPDATE account SET balance = 10 WHERE id = ?")) {
+            earlier.setAutoCommit(false);
+            try (Grant grant = store.lock(id)) {
+                grant.guard(earlier);
+            }
+            update.setString(1, id);
+            update.execute();
+            Callable<Integer> request = () -> underLock(() -> {
+                int read = balance();
+                earlier.commit();
+                if (audits) audit();
+                return jdbc.update("UPDATE account SET balance = ? WHERE id = ?", read + 1, id);
+            });
+            if (readsCommitted) assertCode("HF_RETRY", () -> teller.atReadCommitted(request));
+            else assertThrows(RuntimeException.class, () -> teller.atRepeatableRead(request));
+        }
+        assertEquals(10, balance());
+    }
+
+    @Test
+    void anInnerTransactionUnderItIsNoRival() throws Exception {
+        Callable<Integer> request = () -> balance() + underLock(() -> audit() + add() + audit());
+        teller.atReadCommitted(request);
+        teller.atRepeatableRead(request);
+        assertEquals(2, balance());
+    }
+
+    @Test
+    void anInnerTransactionDoesNotHideARival() {
+        assumeFalse(Support.isPostgresql());
+        assertThat(assertCode("HF_RETRY", () -> teller.atRepeatableRead(() -> {
+            balance();
+            depositAsRival();
+            return underLock(() -> audit() + add());
+        }))).hasMessageContaining("lockOnly");
+        assertEquals(1, balance());
+    }
+
+    @Test
+    void itOpensNoSnapshot() throws Exception {
+        assumeFalse(Support.isPostgresql());
+        teller.locked("other" + id, () -> null);
+        ThreadLock other = store.asLock("other" + id);
+        assertEquals(1, teller.atRepeatableRead(() -> {
+            other.lock();
+            jdbc.update("INSERT INTO account (id, balance) VALUES (?, 0)", "other" + id);
+            other.unlock();
+            depositAsRival();
+            return balance();
+        }));
+    }
+
+    @Test
+    void aKeptLeaseIsRenewed() throws Exception {
+        ThreadLock lock = store.asLock(id);
+        Callable<?> byHand = () -> {
+            lock.lock(5, SECONDS);
+            add();
+            lock.unlock();
+            return null;
+        };
+        for (Callable<?> block : List.<Callable<?>>of(byHand, () -> teller.withLease(id, this::add))) {
+            teller.withoutLock(() -> {
+                block.call();
+                await(() -> lock.remainTimeToLive() > 5000);
+                return null;
+            });
+            assertFalse(isLocked());
+        }
+    }
+
+    @Test
+    void anEndedLeaseIsLoggedAndFailsNoLaterWork(CapturedOutput output) throws Exception {
+        ThreadLock lock = store.asLock(id);
+        inCrowd(1, () -> {
+            lock.lock(100, MILLISECONDS);
+            await(() -> output.getAll().contains(id + "\" has outlasted its lease"));
+            teller.withoutLock(this::add);
+            await(() -> store.holders(id).isEmpty());
+            assertFalse(lock.isLocked());
+            depositAsRival();
+            return teller.withoutLock(this::add);
+        });
+        assertEquals(3, balance());
+    }
+
+    @Test
+    void inATransactionAnEndedLeaseFailsOnlyTheWritesUnderIt() throws Exception {
+        ThreadLock lock = store.asLock(id);
+        Callable<?> outlast = () -> {
+            await(() -> store.holders(id).isEmpty());
+            assertFalse(lock.isLocked() && lock.isHeldByCurrentThread());
+            return null;
+        };
+        inCrowd(1, () -> teller.atReadCommitted(() -> {
+            lock.lock(100, MILLISECONDS);
+            outlast.call();
+            depositAsRival();
+            lock.lock(100, MILLISECONDS);
+            add();
+            outlast.call();
+            return underLock(this::add);
+        }));
+        assertEquals(3, balance());
+    }
+
+    @Test
+    @Tag("slow")
+    void onlyAWaitThatMayDeadlockHasALimit() throws Exception {
+        Grant rival = inBackground(() -> store.lock("busy" + id)).get();
+        ThreadLock busy = store.asLock("busy" + id);
+        ThreadLock only = store.asLock("busy" + id, Option.lockOnly());
+        List<Future<?>> unlimited = List.of(
+                inBackground(() -> teller.withoutLock(() -> enter(busy))),
+                inBackground(() -> teller.withoutLock(() -> insert() + enter(only))));
+        await(() -> store.metrics().value("holdfast_client_waiting") == 2);
+        List<Future<?>> limited = List.of(
+                inBackground(() -> teller.withoutLock(() -> insert() + enter(busy))),
+                inBackground(() -> teller.withoutLock(() -> insert() + teller.suspending(() -> enter(busy)))),
+                inBackground(() -> teller.withoutLock(() -> insert() + store.lock("busy" + id).fence())),
+                inBackground(() -> teller.withoutLock(
+                        () -> underLock(this::add) + inBackground(() -> enter(store.asLock(id))).get())));
+        for (Future<?> each : limited) {
+            assertThatThrownBy(each::get)
+                    .hasRootCauseInstanceOf(HoldfastException.Busy.class)
+                    .hasMessageContainingAll("may be waiting for a commit", "waitAtMost", "lockOnly");
+        }
+        rival.close();
+        for (Future<?> each : unlimited) each.get();
+    }
+
+    private int insert() {
+        return jdbc.update("INSERT INTO account (id, balance) VALUES (?, 0)", Support.newName());
+    }
+
+    private static int enter(ThreadLock lock) {
+        lock.lock();
+        lock.unlock();
+        return 0;
+    }
+
+    @Test
+    void aSecondDatabaseWithoutGuardsOnlyNeedsTheLockToBeHeld() {
+        DataSource h2 = new DriverManagerDataSource("jdbc:h2:mem:" + id + ";DB_CLOSE_DELAY=-1");
+        new JdbcTemplate(h2).execute("CREATE TABLE wallet AS SELECT 1 AS id, 0 AS balance");
+        Support.APPLICATION
+                .withPropertyValues("holdfast.url=" + Support.SHARED_STORE)
+                .withBean(JdbcTransactionManager.class, h2)
+                .run(context -> {
+                    var transactions = new TransactionTemplate(context.getBean(JdbcTransactionManager.class));
+                    ThreadLock lock = context.getBean(Store.class).asLock(id);
+                    lock.lock();
+                    transactions.execute(status -> Support.depositIn(h2));
+                    assertCode("HF_LOST", () -> transactions.execute(
+                            status -> Support.depositIn(h2) + lock.forceUnlock()));
+                });
+        assertEquals(1, Support.balanceIn(h2));
+    }
+
+    @Test
+    void anOwnTransactionalMethodUnderItStopsTheStart() {
+        Support.applicationOn(new DriverManagerDataSource("jdbc:h2:mem:hand"))
+                .withBean(ByHand.class)
+                .run(context -> assertThat(context)
+                        .getFailure()
+                        .hasMessageContaining("ByHand.wrong() calls")
+                        .hasMessageNotContainingAny("afterTheLock", "inTransaction"));
+    }
+}
