@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: MIT
 """Generated programs of SQLAlchemy do no worse with a lock than with FOR UPDATE, except at the rule's limit.
 
+Without a rival, each gives the same rows and answers.
+
 HF_SEEDS=FIRST:END chooses other programs. pytest's option -s shows how many have got each verdict.
 """
 
@@ -65,5 +67,7 @@ def test_a_lock_is_never_worse(bank, driver, part):
 
 @on("psycopg")
 def test_the_generator_reaches_the_limit(bank, driver):
-    seeds = islice((seed for seed in count() if generate(seed).decides_early), 4)
+    seeds = islice(
+        (seed for seed in count() if generate(seed).decides_early and generate(seed).rival[0] != "refund"), 4
+    )
     assert "the limit" in asyncio.run(judge_all(bank, driver, seeds))
