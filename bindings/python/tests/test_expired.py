@@ -3,6 +3,7 @@
 
 import gc
 import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -68,3 +69,34 @@ def test_one_object_stays_small_and_reports_each_loss(memory, how):
             permits.release()
     with pytest.raises(holdfast.NotHeld):
         permits.release()
+
+
+@pytest.mark.parametrize("asks", [lambda lock: lock.locked() and lock.owned(), lambda lock: lock.owned()])
+def test_a_loss_that_is_never_released_is_logged_and_fails_no_later_work(memory, caplog, asks):
+    lock = memory.lock("order", lease=LEASE, reentrant=True)
+    lock.acquire()
+    until(lambda: not lock.left and not memory.holder("order"), "the lease ends")
+    assert not asks(lock) and "'order' was lost" in caplog.text
+    for _ in range(2):
+        with memory.lock("order", reentrant=True) as again, memory.lock("order", reentrant=True):
+            assert again.owned()
+    assert not memory.holder("order")
+
+
+def test_a_loss_that_its_owner_has_not_seen_fails_one_reentry(memory):
+    lock = memory.lock("order", lease=LEASE, reentrant=True)
+    lock.acquire()
+    until(lambda: not lock.left and not memory.holder("order"), "the lease ends")
+    with pytest.raises(holdfast.LockLost):
+        lock.acquire()
+    with memory.lock("order", reentrant=True):
+        pass
+    with pytest.raises(holdfast.LockLost):
+        lock.release()
+
+
+def test_the_next_job_of_a_pool_does_not_get_the_loss_of_the_last(memory):
+    with ThreadPoolExecutor(1) as pool:
+        assert pool.submit(lambda: memory.lock("order", lease=LEASE, reentrant=True).acquire()).result()
+        until(lambda: not memory.holder("order"), "the lease ends")
+        assert pool.submit(lambda: memory.lock("order", reentrant=True).acquire()).result()

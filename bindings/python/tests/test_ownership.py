@@ -4,6 +4,8 @@
 import asyncio
 import contextvars
 import sqlite3
+import subprocess
+import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing, contextmanager
@@ -252,3 +254,29 @@ def test_a_former_holder_does_not_see_its_successor(local, name):
         former.submit(lambda: (lock.acquire(), lock.release())).result()
         with lock:
             assert former.submit(lambda: lock.left).result() == 0
+
+
+def test_a_thread_that_has_only_inherited_a_context_is_no_helper(name):
+    script = """
+import asyncio, contextvars, sys, holdfast
+from concurrent.futures import ThreadPoolExecutor
+
+def is_helper():
+    return lock._held_by(holdfast._caller.runner()) is not None
+
+async def in_task():
+    return is_helper()
+
+async def main():
+    with ThreadPoolExecutor(1) as pool:
+        async with lock:
+            own.set("inherited")
+            print(pool.submit(is_helper).result(), pool.submit(asyncio.run, in_task()).result())
+            print(pool.submit(own.get).result(), pool.submit(contextvars.copy_context().run, is_helper).result())
+            print(await asyncio.to_thread(is_helper), lock.owned())
+
+lock, own = holdfast.lock(sys.argv[1]), contextvars.ContextVar("own")
+asyncio.run(main())
+"""
+    output = subprocess.check_output([sys.executable, "-X", "thread_inherit_context=1", "-c", script, name], text=True)
+    assert output.split() == ["False", "False", "inherited", "True", "True", "True"]

@@ -1,9 +1,12 @@
 # SPDX-License-Identifier: MIT
 """A plain lock around the statements of Django or SQLAlchemy, and the snapshots from before a lock."""
 
+import gc
+import sys
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing, suppress
+from contextlib import closing, nullcontext, suppress
 
 import pytest
 import sqlalchemy.orm
@@ -11,10 +14,11 @@ from django.db.transaction import atomic
 
 import holdfast
 from async_databases import DEPOSIT, opened, run, through
-from databases import Bank, only
-from holdfast import _plain
+from databases import Bank, connect, only
+from holdfast import _caller
+from holdfast._guards.checks.old_reads import are_current
 from holdfast._guards.sql.statements import only_reads
-from support import PATIENCE, in_loop
+from support import PATIENCE, in_loop, until
 
 FRAMEWORKS = ("session", "core", "django")
 
@@ -99,16 +103,76 @@ def test_a_loss_before_the_commit_rolls_back(bank, local, name):
 
 
 @only("psycopg-session")
-def test_a_wait_that_kept_locks_may_have_made_endless_ends(bank, local, name, monkeypatch):
-    monkeypatch.setattr(_plain, "_PATIENCE_MS", 50)
-    with holdfast.Store() as other, ThreadPoolExecutor() as pool, bank.begun():
-        assert pool.submit(other.lock(name + "b").acquire).result(PATIENCE)
-        with local.writer(name) as writer:
+@pytest.mark.parametrize("flushes", [True, False])
+def test_a_writer_with_open_writes_cannot_be_downgraded(bank, local, name, flushes):
+    with bank.begun(), local.writer(name) as writer:
+        bank.db.get(Row, 1).balance += 1
+        if flushes:
+            bank.db.flush()
+        with pytest.raises(holdfast.Unsupported, match="commit first"):
+            writer.downgrade()
+
+
+@only("sqlite3-session")
+def test_only_a_change_under_the_lock_keeps_it(bank, local, name):
+    row = bank.db.get(Row, 1)
+    row.balance = 1
+    with local.lock(name):
+        pass
+    assert not local.holder(name)
+    for number, change in enumerate([lambda: setattr(row, "balance", 2), lambda: bank.db.add(Row(id=2))]):
+        with local.lock(f"{name}:{number}"):
+            change()
+        assert local.holder(f"{name}:{number}")
+    bank.db.commit()
+    assert not local.holder(f"{name}:0") and not local.holder(f"{name}:1")
+
+
+@only("sqlite3-django", "sqlite3-session")
+def test_a_lock_costs_the_same_however_many_are_kept(bank, name):
+    def calls_of_a_lock(number):
+        events = []
+        sys.setprofile(lambda *event: events.append(event[1]))
+        try:
+            lock(number)
+        finally:
+            sys.setprofile(None)
+        return len(events)
+
+    def lock(number):
+        with memory.lock(f"{name}:{number}"):
             bank.deposit()
-            with pytest.raises(holdfast.Unsupported, match="commit first"):
-                writer.downgrade()
-        with pytest.raises(holdfast.Deadlock, match="keeps the lock"):
-            local.lock(name + "b").acquire()
+
+    before = len(_caller.registered())
+    with holdfast.Store("memory:") as memory, bank.begun():
+        counts = [calls_of_a_lock(number) for number in range(300)]
+        gc.collect()
+        assert memory.holder(f"{name}:0") and sum(each is not None for each in _caller.registered()) < before + 10
+    assert min(counts[-20:]) < 1.2 * min(counts[10:30])
+
+
+@only("psycopg-django", "psycopg-session")
+def test_a_fixed_lease_does_not_bound_the_wait_for_the_commit(bank, local, name):
+    with bank.begun():
+        with local.lock(name, lease=2):
+            bank.deposit()
+        time.sleep(2.5)
+        assert local.holder(name)
+        for _ in range(5):
+            with local.lock(name, lease=2):
+                bank.deposit()
+                time.sleep(0.5)
+    assert bank.balance == 6 and not local.holder(name)
+
+
+@only("sqlite3-django")
+def test_a_fixed_lease_bounds_each_block(bank, local, name):
+    with pytest.raises(holdfast.LockLost, match="lock_only"), bank.begun():
+        with local.lock(name, lease=1.5):
+            bank.deposit()
+        with pytest.raises(holdfast.LockLost), local.lock(name, lease=1.5):
+            until(lambda: not local.holder(name))
+    assert bank.balance == 0
 
 
 @only("psycopg-core")
@@ -167,17 +231,61 @@ def test_a_crowd_that_has_read_its_user_loses_nothing(bank, local, name, form):
 @pytest.mark.parametrize(
     "earlier", ["INSERT INTO account VALUES(2, 0)", "SELECT 1 FROM account WHERE id = 2 FOR UPDATE"]
 )
-def test_a_snapshot_that_cannot_be_renewed_refuses_the_write(bank, local, name, earlier):
+@pytest.mark.parametrize("has_rival", [True, False])
+def test_a_snapshot_that_cannot_be_renewed_refuses_a_write_after_an_old_read(bank, local, name, earlier, has_rival):
     bank.value("SELECT balance FROM account")
     bank.run(earlier)
+    if has_rival:
+        bank.outside("UPDATE account SET balance = 7 WHERE id = 1")
+    with local.lock(name + "report"):
+        bank.value("SELECT balance FROM account")  # nothing is written under this lock
     with local.lock(name + "log"):
-        bank.deposit()  # this rests on no read
+        bank.run("INSERT INTO account VALUES(3, 0)")  # this rests on no read
     with local.lock(name):
-        bank.value("SELECT balance FROM account")
-        with pytest.raises(holdfast.TransactionError, match="older than that lock"):
+        bank.value("SELECT balance FROM account WHERE id = 1")
+        with pytest.raises(holdfast.TransactionError, match="lock_only") if has_rival else nullcontext():
             bank.deposit()
-    bank.db.rollback()
-    assert bank.outside("SELECT count(*) + sum(balance) FROM account") == 1
+    bank.db.commit()
+    assert bank.outside("SELECT balance FROM account WHERE id = 1") == (7 if has_rival else 1)
+
+
+@only("pymysql-session")
+def test_an_old_read_of_a_row_that_a_rival_is_changing_is_refused_at_once(bank, local, name):
+    bank.value("SELECT balance FROM account")
+    bank.run("INSERT INTO account VALUES(2, 0)")
+    with bank.rival() as rival, local.lock(name):
+        rival.run("UPDATE account SET balance = 7 WHERE id = 1")
+        bank.value("SELECT balance FROM account WHERE id = 1")
+        with pytest.raises(holdfast.TransactionError, match="lock_only"):
+            bank.run("INSERT INTO account VALUES(3, 0)")
+    with pytest.raises(holdfast.TransactionError, match="rolled back"):
+        bank.db.commit()
+
+
+@only("pymysql-plain")
+@pytest.mark.parametrize(
+    ("query", "is_checked"),
+    [
+        ("SELECT balance FROM `account` AS a WHERE 'select (' <> '%%'", True),
+        ("SELECT sum(x) FROM (SELECT balance x FROM account LIMIT 5) a", True),
+        ("SELECT EXISTS (SELECT 1 FROM account WHERE balance > 0)", True),
+        ("WITH a AS (SELECT sum(balance) FROM account) SELECT * FROM a", True),
+        ("SELECT balance FROM account UNION SELECT 0", False),
+        ("SELECT * FROM total, account WHERE id = 0 OR sum >= 0", False),
+        ("SELECT total_balance()", False),
+    ],
+)
+def test_no_part_of_a_query_escapes_the_check_of_old_reads(bank, query, is_checked):
+    bank.outside(
+        "CREATE OR REPLACE VIEW total AS SELECT sum(balance) sum FROM account",
+        "CREATE FUNCTION IF NOT EXISTS total_balance() RETURNS INT READS SQL DATA RETURN (SELECT sum FROM total)",
+    )
+    with closing(connect("pymysql", bank.url)) as db:
+        assert are_current(db, [(query, ())]) == is_checked
+        db.rollback()
+        db.cursor().execute("SELECT * FROM account")
+        bank.outside(DEPOSIT)
+        assert not are_current(db, [(query, ())])
 
 
 @only("pymysql-session", "mysqldb-session")
@@ -233,5 +341,6 @@ def test_django_at_repeatable_read(bank, local, name):
         deposit()
     with pytest.raises(holdfast.TransactionError, match="older than that lock"), atomic(bank.db.alias):
         bank.value("SELECT balance FROM account")
+        bank.outside(DEPOSIT)
         deposit()
-    assert bank.balance == 1
+    assert bank.balance == 2

@@ -8,7 +8,9 @@ is registered in its contextvars.
 
 import sys
 import threading
+from collections.abc import Sequence
 from contextvars import ContextVar
+from functools import cache, wraps
 from types import FrameType
 from typing import Any
 from weakref import ref
@@ -64,6 +66,12 @@ def runner() -> Any:
     return _local.thread
 
 
+def has_ended(a_runner: Any) -> bool:
+    if hasattr(a_runner, "dead"):  # a greenlet
+        return bool(a_runner.dead)
+    return bool(a_runner.done() if hasattr(a_runner, "done") else a_runner.coro.cr_frame is None)
+
+
 def _job_of(frame: FrameType | None) -> FrameType | None:
     """Return the frame of the ThreadPoolExecutor's job that has led to this frame, or None.
 
@@ -91,10 +99,32 @@ def _is_running(wanted: FrameType) -> bool:
 
 def register(value: object) -> None:
     """Note a value in the current context, for as long as the value lives."""
+    if sys.flags.thread_inherit_context:
+        _hide_from_new_threads()
     entries = _registered.get()
     if len(entries) % _PRUNE_EVERY == 0:
         entries = tuple([entry for entry in entries if entry()])
     _registered.set((*entries, ref(value)))
+
+
+@cache
+def _hide_from_new_threads() -> None:
+    """Free-threaded Python gives a new thread a copy of its starter's context, although it may serve other callers.
+
+    Nothing tells that copy from one that the program has passed on purpose, so it must be made without the values.
+    """
+    start = threading.Thread.start
+
+    @wraps(start)
+    def start_without_values(thread: threading.Thread) -> None:
+        values = _registered.get()
+        try:
+            _registered.set(())
+            start(thread)
+        finally:
+            _registered.set(values)
+
+    threading.Thread.start = start_without_values  # type: ignore[method-assign,assignment]
 
 
 def registered() -> list[object]:
@@ -115,7 +145,7 @@ class Caller:
     pooled     a thread pool made the call, or resumed that generator, on behalf of code that runs elsewhere
     """
 
-    __slots__ = ("__weakref__", "generator", "job", "plain_grant", "pooled", "runner", "site", "thread")
+    __slots__ = ("__weakref__", "generator", "job", "plain_locks", "pooled", "runner", "site", "thread")
 
     def __init__(self, method: FrameType | None = None) -> None:
         self.runner = runner()
@@ -123,7 +153,7 @@ class Caller:
         self.site: object = None
         self.generator: FrameType | None = None
         self.pooled = False
-        self.plain_grant: object = None  # see _plain.py
+        self.plain_locks: Sequence[Any] = ()  # see _plain
         frame = (method or sys._getframe(1)).f_back
         while frame and self._passes_through(frame):
             frame = frame.f_back
@@ -159,9 +189,7 @@ class Caller:
         return self.generator is not None and _is_running(self.generator)
 
     def has_ended(self) -> bool:
-        if hasattr(self.runner, "dead"):  # a greenlet
-            return bool(self.runner.dead)
-        return bool(self.runner.done() if hasattr(self.runner, "done") else self.runner.coro.cr_frame is None)
+        return has_ended(self.runner)
 
 
 class Block[T]:

@@ -110,12 +110,13 @@ class Deadlock(Error, RuntimeError):
     """The wait could never end, because the holder cannot go on while the caller waits.
 
     Usually the caller holds the name itself. To nest a mutex, make it with `reentrant=True`. In a coroutine, use
-    `async with`, so that the wait does not block the task that holds the lock.
+    `async with`, so that the wait does not block the task that holds the lock. `Lock` describes a further cause, under
+    "Transactions of Django and SQLAlchemy".
     """
 
 
 class BusyDeadlock(Deadlock, Busy):
-    """A wait with a timeout could only have ended in Busy, because the caller is the holder."""
+    """A wait has ended, because the holder is the caller itself, or may be waiting for it."""
 
 
 class ResultLost(Error):

@@ -29,6 +29,7 @@ class Grant:
         "claims",
         "depth",
         "home",
+        "is_given_up",
         "is_part",
         "job",
         "joins",
@@ -37,9 +38,9 @@ class Grant:
         "owner",
         "parts",
         "pinned",
+        "section",
         "since_ms",
         "targets",
-        "uses",
         "watches",
     )
 
@@ -58,7 +59,8 @@ class Grant:
         self.callbacks: list[object] = []  # the on_lost functions of the watches
         self.parts: Sequence[Grant] = ()  # of `all`: the same claims, as the members' grants
         self.is_part = False
-        self.uses: set[Any] | None = None  # of a plain lock: the transactions that have run under it
+        self.is_given_up = False  # whether its owner has learnt of its loss, and so may never release it
+        self.section: Any = None  # of a plain lock; see _plain
         self.logs_loss = True  # False if a transaction logs the loss instead, or if this program has broken the lock
 
     def is_held(self) -> bool:

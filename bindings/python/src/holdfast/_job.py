@@ -66,7 +66,7 @@ class Job(_result.Outcome, Stamped):
             spec = spec.beside_database()
         if spec.every:  # a wait for the store must not move the call into the next period
             spec = spec._replace(begun_ms=now_ms())
-        self._lock = _JobLock([(connection, spec)], template._wait_ms, template._on_lost, reentrant=False)
+        self._lock = _JobLock([(connection, spec)], template._wait_ms, template._on_lost, False, template._lock_only)
 
     @property
     def name(self) -> str:

@@ -12,10 +12,10 @@ from ._grants import Address, Journal
 from ._guarded import guarded
 from ._guards.support.blocking import complete
 from ._guards.transactions.waits import limit_of
-from ._lock_base import finish_release, level_of, undo_entry
+from ._lock_base import finish_release, give_up, level_of, undo_entry
 from ._lock_transaction import TransactionalLock
 from ._loss import LostEvent
-from ._options import Seconds, duration_ms
+from ._options import FOREVER, Seconds, duration_ms
 from ._transaction import Refresh, Transaction
 
 OnLost = Callable[["Lock"], object]
@@ -33,14 +33,23 @@ class Lock(TransactionalLock):
 
     Transactions of Django and SQLAlchemy
     -------------------------------------
-    If a transaction writes under a mutex or a writer, and is still open at the release, the store keeps the lock until
-    that transaction has ended. Its commit raises LockLost if the lock is lost meanwhile. The same caller may take the
-    lock again. A wait without a timeout for a kept lock of this process, or by a caller that keeps one, raises Deadlock
-    after 60 s.
+    A lock under which nothing is written is only a lock. If a transaction writes under a mutex or a writer, and is
+    still open at the release, the store keeps the lock until that transaction has ended. A change that a session has
+    yet to flush counts as a write. A fixed lease bounds only the block, and is renewed afterwards. The commit raises
+    LockLost if the lock is lost meanwhile. The same caller may take the lock again.
+
+    So a released lock may be waiting for a commit, and that commit for the next waiter. A wait without a timeout
+    therefore ends after 10 s if the caller's open transaction has written or locked. It also ends if such a transaction
+    of this process stands still, and may be waiting for the caller: because it keeps this lock, because the code that
+    has used it has ended, or because the caller is a job of a ThreadPoolExecutor. The exception is both a Deadlock and
+    a Busy, and `acquire()` raises it too.
 
     At REPEATABLE READ, a transaction that has begun before the lock would read old data. With SQLAlchemy on MySQL,
     Holdfast renews the snapshot if the transaction has only read. Otherwise a write that follows a read under the lock
-    raises TransactionError. None of this applies to a driver's connection, or to `once()`.
+    raises TransactionError. On MySQL, Holdfast first repeats those reads with shared locks, and lets the write pass if
+    they give the same rows.
+
+    `lock_only=True` turns all of this off. None of it applies to a driver's connection.
 
     Ownership
     ---------
@@ -137,7 +146,10 @@ class Lock(TransactionalLock):
     def held(self) -> bool:
         """Whether any caller holds the lock through this object, and has not lost it. Reading it sends no request."""
         grants = [self._bound] if self._bound else self._grants.copy()
-        return any(grant.is_held() and not grant.is_lost() for grant in grants)
+        is_held = any(grant.is_held() and not grant.is_lost() for grant in grants)
+        if grants and not is_held:
+            give_up(self._own(runner()))
+        return is_held
 
     def owned(self) -> bool:
         """Return whether the calling thread or task holds the lock, and has not lost it. This sends no request."""
@@ -150,6 +162,7 @@ class Lock(TransactionalLock):
                 "grant, read lock.held",
                 self.name,
             )
+        give_up(grant)
         return grant is not None and not grant.is_lost()
 
     def locked(self) -> bool:
@@ -173,17 +186,17 @@ class Lock(TransactionalLock):
 
         Raises:
             Unreachable: The store was still not answering when the wait ended. You do not hold the lock.
-            Deadlock: The wait has no timeout, and could never end.
+            Deadlock: The wait has no timeout, and might never end.
             Conflict: The name is in use as another kind of lock.
             WaitBroken: An operator has removed this waiter.
         """
         journal: Journal = []
+        wait_ms = self._wait_for(blocking, timeout)
         try:
-            grant = self._acquire(Caller().register(), journal, self._wait_for(blocking, timeout), pin=True)
-            _plain.watch(grant, self._follows_writes)
+            _plain.watch(self._acquire(Caller().register(), journal, wait_ms, pin=True), self._follows_writes)
         except BaseException as error:
             undo_entry(self, journal)
-            if isinstance(error, Busy):
+            if isinstance(error, Busy) and wait_ms != FOREVER:
                 return False
             raise
         return True
@@ -220,6 +233,8 @@ class Lock(TransactionalLock):
             try:
                 _plain.watch(await self._acquire_async(caller, wait_ms, pin=True), self._follows_writes)
             except Busy:
+                if wait_ms == FOREVER:
+                    raise
                 return False
             return True
 
@@ -264,6 +279,7 @@ class Lock(TransactionalLock):
             raise Unsupported("only a writer can be downgraded, and not while it is re-entered")
         if _plain.has_open_writes(grant):
             raise Unsupported("readers would miss what the open transaction has written under this lock; commit first")
+        _plain.note_release(grant)  # a reader follows no writes
         grant.targets = [(connection, spec._replace(kind="reader"))]
         grant.claims[0].downgrade()
 

@@ -153,7 +153,7 @@ class LockBase(Stamped):
 
     def _reenter(self, caller: Caller, journal: Journal, pin: bool, schedule: Scheduler) -> Grant | None:
         grant = self._own(caller.runner)
-        if grant is None:
+        if grant is None or _is_left_over(grant):
             return None
         _check_reentry(grant, self._targets[0][1])
         if self._on_lost is not None and self._on_lost not in grant.callbacks:
@@ -182,7 +182,7 @@ class LockBase(Stamped):
         block = None if pin else Block(caller, grant)
         journal.append((grant, 1, block))
         try:
-            _nested.acquire(grant, 0 if is_futile else wait_ms)
+            _nested.acquire(grant, 0 if is_futile else wait_ms, self._lock_only)
         except Busy as busy:
             self._grants.note_rival(caller.runner)
             if is_futile:
@@ -204,7 +204,7 @@ class LockBase(Stamped):
         grant = self._new_grant(caller, targets, pin)
         block = None if pin else Block(caller, grant)
         try:
-            await _nested.acquire_async(grant, 0 if is_futile else wait_ms)
+            await _nested.acquire_async(grant, 0 if is_futile else wait_ms, self._lock_only)
             self._add(grant, block, _loss.in_this_loop)
         except GeneratorExit:
             raise  # the coroutine is being collected, and its claims with it
@@ -399,6 +399,25 @@ class LockBase(Stamped):
         if event is None:
             event = self._idle_event = LostEvent()
         event.set()
+
+
+def _is_left_over(grant: Grant) -> bool:
+    """Return whether this is a lost grant of earlier work, which may have skipped its release."""
+    if not (grant.pinned and not grant.joins and grant.is_lost()):
+        return False
+    if grant.job is not current_job():
+        give_up(grant)
+    was_given_up, grant.is_given_up = grant.is_given_up, True  # otherwise this acquire reports the loss
+    return was_given_up
+
+
+def give_up(grant: Grant | None) -> None:
+    """Call this when the owner asks whether it holds the lock. If not, it may skip the release that reports a loss."""
+    if grant and grant.pinned and not (grant.joins or grant.is_given_up) and grant.is_lost():
+        connection, spec = grant.targets[0]
+        if grant.logs_loss and not connection.closed:
+            connection.meter().log.warning("%s", _claims.lost_error(decode_name(spec.name)))
+        grant.is_given_up, grant.logs_loss = True, False
 
 
 def _check_reentry(grant: Grant, inner: Spec) -> None:

@@ -8,6 +8,7 @@ shares the outer claim. Any other lock shares a claim that the caller's transact
 import os
 from collections.abc import Iterator
 from contextlib import suppress
+lazy import asyncio
 lazy import signal
 
 from . import _claims, _deadlock, _plain, _share, _system
@@ -16,44 +17,43 @@ from ._connection import Connection
 from ._errors import Busy, Deadlock, Unreachable
 from ._grants import Grant
 from ._native import Claim
-from ._options import FOREVER, Spec, decode_name
+from ._options import FOREVER, Deadline, Spec, decode_name
 
 _OUTER_RUN_MS = 3000  # a job that has only started this process ends meanwhile
 
 
-def acquire(grant: Grant, wait_ms: int) -> None:
+def acquire(grant: Grant, wait_ms: int, lock_only: bool) -> None:
     """After an exception some claims may be held, so the caller must undo them."""
-    if not _may_nest(grant, wait_ms):
-        _claims.acquire(grant.claims, wait_ms)
-        return
-    _plain.take_kept(grant)
-    with _plain.limiting(grant.targets, wait_ms) as deadline:
-        for index, first_wait_ms in _nested_readers(grant, wait_ms):
-            try:
-                _claims.acquire([grant.claims[index]], first_wait_ms)
-            except (Busy, Unreachable) as refusal:
-                _go_on_after(refusal, grant, index, wait_ms)
-        if rest := _missing(grant):
-            _claims.acquire(rest, deadline.left_ms())
+    deadline = Deadline(wait_ms)
+    for claim, lease_ms in _plain.take_kept(grant):
+        _renew(claim, lease_ms)
+    for index, first_wait_ms in _nested_readers(grant, wait_ms):
+        try:
+            _claims.acquire([grant.claims[index]], first_wait_ms)
+        except (Busy, Unreachable) as refusal:
+            _go_on_after(refusal, grant, index, wait_ms)
+    while rest := _missing(grant):
+        with _plain.Round(grant, min(wait_ms, deadline.left_ms()), lock_only) as round_ms:
+            return _claims.acquire(rest, round_ms)
 
 
-async def acquire_async(grant: Grant, wait_ms: int) -> None:
-    if not _may_nest(grant, wait_ms):
-        await _claims.acquire_async(grant.claims, wait_ms)
-        return
-    _plain.take_kept(grant)
-    with _plain.limiting(grant.targets, wait_ms) as deadline:
-        for index, first_wait_ms in _nested_readers(grant, wait_ms):
-            try:
-                await _claims.acquire_async([grant.claims[index]], first_wait_ms)
-            except (Busy, Unreachable) as refusal:
-                _go_on_after(refusal, grant, index, wait_ms)
-        if rest := _missing(grant):
-            await _claims.acquire_async(rest, deadline.left_ms())
+async def acquire_async(grant: Grant, wait_ms: int, lock_only: bool) -> None:
+    deadline = Deadline(wait_ms)
+    for claim, lease_ms in _plain.take_kept(grant):
+        await asyncio.to_thread(_renew, claim, lease_ms)
+    for index, first_wait_ms in _nested_readers(grant, wait_ms):
+        try:
+            await _claims.acquire_async([grant.claims[index]], first_wait_ms)
+        except (Busy, Unreachable) as refusal:
+            _go_on_after(refusal, grant, index, wait_ms)
+    while rest := _missing(grant):
+        with _plain.Round(grant, min(wait_ms, deadline.left_ms()), lock_only) as round_ms:
+            return await _claims.acquire_async(rest, round_ms)
 
 
-def _may_nest(grant: Grant, wait_ms: int) -> bool:
-    return _plain.any_kept() or (wait_ms != 0 and (len(grant.targets) > 1 or grant.targets[0][1].kind == "reader"))
+def _renew(claim: Claim, lease_ms: int) -> None:
+    with suppress(Unreachable):  # the block then has the rest of the last lease
+        claim.renew(lease_ms)
 
 
 def _missing(grant: Grant) -> list[Claim]:
@@ -63,7 +63,7 @@ def _missing(grant: Grant) -> list[Claim]:
 def _nested_readers(grant: Grant, wait_ms: int) -> Iterator[tuple[int, int]]:
     """Yield the index of each nested reader of the grant, and how long it first waits for a claim of its own."""
     for index, (connection, spec) in enumerate(grant.targets):
-        if spec.kind != "reader" or wait_ms == 0:
+        if spec.kind != "reader" or wait_ms == 0 or grant.claims[index].held:
             continue
         if _outer_readers(connection, spec, wait_ms):
             yield index, 0

@@ -13,6 +13,30 @@ from ..._errors import TransactionError
 
 Changes = dict[Any, list[object]]  # the old and new values, by the state of their object
 
+_COMPARED_MAX = 100  # objects. A batch that adds one under each of its locks must take linear time
+
+
+class Unsent:
+    """The changes that some sessions have at one moment. Two are equal only if nothing was changed between them."""
+
+    def __init__(self, sessions: list[Any]) -> None:
+        self._changes: Changes | None = None
+        if sum(len(each.new) + len(each.dirty) + len(each.deleted) for each in sessions) <= _COMPARED_MAX:
+            self._changes = {state: values for each in sessions for state, values in _changes(each).items()}
+
+    def __bool__(self) -> bool:
+        return self._changes != {}
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, Unsent) and (own := self._ids()) is not None and own == other._ids()
+
+    def _ids(self) -> dict[Any, list[int]] | None:
+        """Return None if they tell nothing, as for a value that can be edited in place."""
+        changes = self._changes
+        if changes is None or any(isinstance(each, (dict, list, set)) for old in changes.values() for each in old):
+            return None
+        return {state: list(map(id, values)) for state, values in changes.items()}
+
 
 @contextmanager
 def covering_sessions(connection: Any) -> Iterator[None]:

@@ -2,10 +2,14 @@
 """What a plain lock must know about the transaction of a statement that is about to be sent."""
 
 from abc import ABC, abstractmethod
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import Any
+from weakref import ref
 
-from ..checks.unflushed import sessions_of
+from ..checks import old_reads
+from ..checks.unflushed import Unsent, sessions_of
+from ..sql.statements import HAS_ONLY_READ
 from ..state import history
 from ..state.joins import Joins
 from . import sqlalchemy
@@ -13,9 +17,25 @@ from .django import Django
 
 
 class Kind(ABC):
+    has_sessions = False  # which send their changes later
+
     @staticmethod
     @abstractmethod
     def is_open(connection: Any) -> bool: ...
+
+    @staticmethod
+    @abstractmethod
+    def watch_open(connection: Any) -> Callable[[], bool]:
+        """Return a function that tells any thread whether the transaction that is open now still is."""
+
+    @staticmethod
+    def unsent_changes(connection: Any) -> Unsent | None:
+        return None
+
+    @staticmethod
+    @abstractmethod
+    def are_current(connection: Any, reads: Sequence[old_reads.Read]) -> bool:
+        """Return whether these reads from an old snapshot have missed no commit for certain."""
 
     @staticmethod
     def will_commit(connection: Any) -> bool:
@@ -39,16 +59,31 @@ def has_django() -> bool:
     return bool(settings.configured and django.VERSION >= (4, 1))
 
 
-def has_changes(connection: Any) -> bool:
-    """Return whether a session of this connection has changes that are not flushed."""
-    return hasattr(connection, "get_transaction") and any(not each._is_clean() for each in sessions_of(connection))
-
-
 class OfDjango(Kind):
     @staticmethod
     def is_open(connection: Any) -> bool:
-        database = Django(connection)
-        return bool(connection.connection) and database.in_transaction() and not database.is_enclosed()
+        if not connection.connection or (connection.autocommit and not connection.in_atomic_block):
+            return False
+        return not Django(connection).is_enclosed()
+
+    @staticmethod
+    def watch_open(connection: Any) -> Callable[[], bool]:
+        joins = ref(OfDjango.watch_end(connection))
+        return lambda: bool((open_joins := joins()) and open_joins.is_open)
+
+    @staticmethod
+    def may_have_written(connection: Any) -> bool:
+        """For a transaction whose statements have gone unseen. Only PostgreSQL can be asked."""
+        with suppress(Exception):  # the transaction may have failed, or its driver be unknown
+            driver = Django(connection).driver()
+            if driver.is_idle(may_ask=True):
+                return False
+            return connection.vendor != "postgresql" or not all(driver.execute(HAS_ONLY_READ) or [False])
+        return True
+
+    @staticmethod
+    def are_current(connection: Any, reads: Sequence[old_reads.Read]) -> bool:
+        return connection.vendor == "mysql" and old_reads.are_current(connection.connection, reads)
 
     @staticmethod
     def watch_end(connection: Any) -> Joins:
@@ -66,9 +101,26 @@ class OfDjango(Kind):
 
 
 class OfSQLAlchemy(Kind):
+    has_sessions = True
+
     @staticmethod
     def is_open(connection: Any) -> bool:
         return bool(connection.in_transaction())
+
+    @staticmethod
+    def watch_open(connection: Any) -> Callable[[], bool]:
+        transaction = ref(connection.get_transaction())
+        return lambda: bool((root := transaction()) and root.is_active)
+
+    @staticmethod
+    def unsent_changes(connection: Any) -> Unsent | None:
+        sessions = [each for each in sessions_of(connection) if not each._is_clean()]
+        return Unsent(sessions) if sessions else None
+
+    @staticmethod
+    def are_current(connection: Any, reads: Sequence[old_reads.Read]) -> bool:
+        is_mysql = connection.dialect.name in ("mysql", "mariadb")
+        return is_mysql and old_reads.are_current(connection.connection.dbapi_connection, reads)
 
     @staticmethod
     def will_commit(connection: Any) -> bool:

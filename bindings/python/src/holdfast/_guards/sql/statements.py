@@ -24,6 +24,7 @@ _WRITES = re.compile(
     r"(?!\s+(?:INTO\s+)?holdfast_)",  # SQLite's guards are writes
     re.I | re.S,
 )
+_CONTROLS = re.compile(rf"{_COMMENTS}(?:SAVEPOINT|RELEASE|ROLLBACK|BEGIN|COMMIT|SET|SHOW|PRAGMA)\b", re.I)
 _QUERIES = re.compile(rf"{_COMMENTS}[(\s]*(?:SELECT|WITH)\b", re.I)
 _LOCKS = re.compile(r"\b(?:UPDATE|FOR\s+(?:KEY\s+)?SHARE|SHARE\s+MODE|INTO)\b", re.I)
 _QUOTED = re.compile(r"""'[^']*'|("[^"]*"|`[^`]*`)""")
@@ -100,6 +101,11 @@ def is_query(sql: object) -> bool:
 def only_reads(sql: object) -> bool:
     """Like is_query(), if the statement surely has no other effect."""
     return isinstance(sql, str) and bool(_QUERIES.match(sql)) and _judge_query(sql)[1]
+
+
+def may_block(sql: object) -> bool:
+    """Return whether this statement may leave a write or a lock, for which another transaction would wait."""
+    return not (only_reads(sql) or (isinstance(sql, str) and _CONTROLS.match(sql)))
 
 
 @functools.lru_cache(maxsize=256)

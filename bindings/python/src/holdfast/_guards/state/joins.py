@@ -64,6 +64,10 @@ class Joins:
     def of(connection: object) -> Joins | None:
         return vars(connection).get(_ATTRIBUTE)
 
+    @property
+    def is_open(self) -> bool:
+        return id(self) in _open
+
     def look(self) -> None:
         while self.looks:
             self.looks.pop(0)()
@@ -77,7 +81,7 @@ class Joins:
 
     async def end(self, awaited: bool) -> None:
         """After an interruption, a second call finishes the end."""
-        if id(self) in _open:
+        if self.is_open:
             own = vars(self.connection())
             for name in self._replaced:
                 own.pop(name, None)

@@ -8,6 +8,7 @@ from itertools import count
 from typing import Any, NoReturn, Protocol
 from weakref import WeakValueDictionary, ref
 
+from ... import _plain
 from ..._caller import Caller
 from ..._claims import log
 from ..._errors import Busy, BusyDeadlock, Error, InDoubt, SerializationFailure, TransactionError
@@ -241,6 +242,7 @@ class Flow:
         if self.database.dialect == "postgresql" and not self._is_in_own_transaction():  # whose close is the proof
             joins.needs_proof = True
         joins.at_end += self.database.check_saves(), self.database.watch_escapes()
+        _plain.note_lock(joins.connection())
 
     def _is_in_own_transaction(self) -> bool:
         return any(not (flow.is_nested or flow.is_enclosed) for flow in self.enclosing())

@@ -1,0 +1,69 @@
+# SPDX-License-Identifier: MIT
+"""Hears the statements of Django and SQLAlchemy, and tells their transactions which plain locks the caller holds."""
+
+import sys
+from collections.abc import Callable
+from functools import cache
+from typing import Any
+
+from .._caller import registered
+from .._guards.frameworks.open_transactions import Kind, OfDjango, OfSQLAlchemy, has_django
+from .._guards.sql.statements import may_block
+from .keeping import Keeping
+from .transactions import Transaction
+
+
+def note_statement(connection: Any, sql: object, parameters: object, kind: type[Kind]) -> None:
+    if not kind.is_open(connection):
+        return
+    held = _held()
+    transaction = Transaction.of(connection)
+    if transaction or held or kind.has_sessions or may_block(sql):
+        (transaction or Transaction(connection, kind)).note(sql, parameters, held)
+
+
+def note_lock(connection: Any) -> None:
+    """Call this after a lock or a guard in a framework's transaction, whose statement may have gone unheard."""
+    kind = OfDjango if hasattr(connection, "atomic_blocks") else OfSQLAlchemy
+    transaction = Transaction.of(connection) or Transaction(connection, kind)
+    transaction.visit()
+    transaction.note_blocking()
+
+
+def _held() -> list[Keeping]:
+    return [each for caller in registered() for each in getattr(caller, "plain_locks", ()) if each.is_held]
+
+
+def watch_django() -> bool:
+    """Watch this thread's connections, and all that are opened later. Return whether the program uses Django."""
+    if "django.db" not in sys.modules or not has_django():
+        return False
+    from django.db import connections
+
+    _watch_new_connections()
+    for connection in connections.all(initialized_only=True):
+        if _watch_connection(connection) and OfDjango.is_open(connection) and OfDjango.may_have_written(connection):
+            note_lock(connection)
+    return True
+
+
+@cache
+def _watch_new_connections() -> None:
+    from django.db.backends.signals import connection_created
+
+    connection_created.connect(_watch_connection)
+
+
+def _watch_connection(connection: Any, **_: object) -> bool:
+    """Return whether its earlier statements have gone unseen."""
+    if _around_statement in connection.execute_wrappers:
+        return False
+    connection.execute_wrappers.insert(0, _around_statement)  # the end of an execute_wrapper() removes the last one
+    return True
+
+
+def _around_statement(
+    execute: Callable[..., object], sql: object, parameters: object, many: bool, context: Any
+) -> object:
+    note_statement(context["connection"], sql, parameters, OfDjango)
+    return execute(sql, parameters, many, context)
