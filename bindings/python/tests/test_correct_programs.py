@@ -24,11 +24,11 @@ import holdfast
 from async_databases import opened
 from databases import Bank, only
 from holdfast._guards.support.blocking import complete
-from holdfast._guards.transactions import waits
 from support import PATIENCE
+from test_plain_waits import shorten_waits
 
 FIRST_SEED = int(os.environ.get("HF_SEED", 0))
-SEEDS = range(FIRST_SEED, FIRST_SEED + int(os.environ.get("HF_PROGRAMS", 6)))
+SEEDS = range(FIRST_SEED, FIRST_SEED + int(os.environ.get("HF_PROGRAMS", 3 if os.environ.get("HF_QUICK") else 6)))
 NAMES, CROWD, LEASE = 3, 3, 2
 WAYS = only("psycopg-django", "mysqldb-django", "psycopg-session", "pymysql-session")
 
@@ -233,7 +233,7 @@ def compare(bank, run, url, name, mode):
 @pytest.fixture(params=["alone", "lock_only", "crowd"])
 def check(request, bank, redis_url, name, monkeypatch):
     if "HF_PROGRAMS" not in os.environ:
-        monkeypatch.setattr(waits, "DEFAULT_WAIT_MS", 200)
+        shorten_waits(monkeypatch, 200)
     return partial(compare, bank, url=redis_url.partition("?")[0], name=name, mode=request.param)
 
 

@@ -14,6 +14,7 @@ from contextlib import closing
 import pytest
 
 import holdfast
+from holdfast import _caller
 from support import PATIENCE, forget
 
 
@@ -166,3 +167,24 @@ def test_the_collection_of_a_store_runs_no_code_that_could_swallow_an_interrupt(
     del store
     sys.setprofile(None)
     assert set(files) == {__file__} and meter.client is None
+
+
+@pytest.mark.usefixtures("late_collection")
+@pytest.mark.filterwarnings("ignore")
+@pytest.mark.parametrize("lease", [None, 60])
+def test_an_interrupted_plain_lock_holds_nothing_after_its_transaction(memory, name, lease):
+    sqlalchemy = pytest.importorskip("sqlalchemy")
+
+    def write_twice():
+        with engine.connect() as connection:
+            for _ in range(2):
+                with memory.lock(name, lease=lease, timeout=0):
+                    connection.exec_driver_sql("INSERT INTO log VALUES(1)")
+
+    engine = sqlalchemy.create_engine("sqlite:///log.db")
+    with engine.begin() as connection:
+        connection.exec_driver_sql("CREATE TABLE log(n)")
+    for step in interruptions(write_twice):
+        assert not memory.holder(name), step
+        _caller._registered.set(())  # or each abandoned caller would add a step
+    engine.dispose()

@@ -59,7 +59,7 @@ def test_retries_share_it_and_the_work_does_not_use_it(bank, local, name, monkey
     monkeypatch.setattr(steps.Flow, "start", note_limit)
     local.lock(name).transaction(bank.db, within=PATIENCE, retries=3)(work)()
     assert all(later <= earlier - 90 for earlier, later in itertools.pairwise(limits))
-    flow = steps.Flow(None, None, bank.db, (), 50, awaited=False)
+    flow = steps.Flow(None, None, bank.db, (), 50, awaited=False, lock_only=False)
     flow.begin_block()
     before = flow.unused_ms()
     time.sleep(0.1)

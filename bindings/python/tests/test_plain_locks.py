@@ -267,7 +267,7 @@ def test_an_old_read_of_a_row_that_a_rival_is_changing_is_refused_at_once(bank, 
     ("query", "is_checked"),
     [
         ("SELECT balance FROM `account` AS a WHERE 'select (' <> '%%'", True),
-        ("SELECT sum(x) FROM (SELECT balance x FROM account LIMIT 5) a", True),
+        ("SELECT sum(x) FROM (SELECT balance x FROM account LIMIT 5) a;\n", True),
         ("SELECT EXISTS (SELECT 1 FROM account WHERE balance > 0)", True),
         ("WITH a AS (SELECT sum(balance) FROM account) SELECT * FROM a", True),
         ("SELECT balance FROM account UNION SELECT 0", False),

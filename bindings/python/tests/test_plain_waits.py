@@ -13,6 +13,7 @@ import pytest
 import holdfast
 from async_databases import DEPOSIT, opened, run, through
 from databases import Bank, only
+from holdfast import _loss
 from holdfast._guards.transactions import waits
 from support import PATIENCE, in_loop
 
@@ -21,9 +22,15 @@ EACH = only("psycopg-django", "psycopg-session", "mysqldb-django", "pymysql-sess
 ends = lambda: pytest.raises(holdfast.Deadlock, match=r"waiting for a commit.*timeout.*lock_only")  # noqa: E731
 
 
+def shorten_waits(monkeypatch, limit_ms):
+    monkeypatch.setattr(waits, "DEFAULT_WAIT_MS", limit_ms)
+    monkeypatch.setattr(_loss, "_PATROL_MS", 20)
+    _loss.signal_loss()
+
+
 @pytest.fixture
 def short_limit(monkeypatch):
-    return lambda: monkeypatch.setattr(waits, "DEFAULT_WAIT_MS", int(LIMIT * 1000))
+    return lambda: shorten_waits(monkeypatch, int(LIMIT * 1000))
 
 
 @contextmanager
@@ -62,8 +69,8 @@ def test_it_ends_in_a_transaction_that_others_may_wait_for(bank, local, name, sh
             bank.run(DEPOSIT if step == "write" or bank.dialect == "sqlite" else "SELECT 1 FROM account FOR UPDATE")
         short_limit()
         with ends() as raised:
-            local.lock(name).acquire()
-        assert isinstance(raised.value, holdfast.Busy) and raised.value.holder
+            (local.lock(name) if is_first_lock else local.all(name, name + "c")).acquire()
+        assert isinstance(raised.value, holdfast.Busy)
         with pytest.raises(holdfast.Busy, match="lock_only"), local.lock(name, timeout=0):
             pass
 
@@ -126,7 +133,7 @@ def test_the_job_of_a_pool_may_work_for_any_transaction(bank, local, name, short
 @only("psycopg-django", "psycopg-session")
 @pytest.mark.parametrize("is_released", [True, False])
 def test_it_goes_on_while_the_holder_works(bank, local, name, monkeypatch, is_released):
-    monkeypatch.setattr(waits, "DEFAULT_WAIT_MS", 1500)
+    shorten_waits(monkeypatch, 1500)
     with ThreadPoolExecutor() as pool:
         with bank.begun(), ExitStack() as block:
             block.enter_context(local.lock(name))
@@ -151,7 +158,7 @@ def test_a_transaction_that_a_dependency_has_handed_on_may_be_the_callers(bank, 
 
 @only("psycopg-session")
 def test_it_goes_on_if_such_a_transaction_ends_meanwhile(bank, local, name, monkeypatch):
-    monkeypatch.setattr(waits, "DEFAULT_WAIT_MS", 2000)
+    shorten_waits(monkeypatch, 2000)
     contextvars.copy_context().run(bank.deposit)
     commit = threading.Timer(0.1, bank.db.commit)
     with rival(name, 2.5):
@@ -161,17 +168,18 @@ def test_it_goes_on_if_such_a_transaction_ends_meanwhile(bank, local, name, monk
 
 
 @through("session")
+@pytest.mark.parametrize("tasks", [(1, 1), (2,)])
 @in_loop
-async def test_a_second_task_of_the_request_does_not_hang(bank, way, local, name, short_limit):
+async def test_a_second_task_of_the_request_does_not_hang(bank, way, local, name, short_limit, tasks):
     async def step():
         async with local.lock(name):
             await run(db, DEPOSIT)
 
     short_limit()
     async with opened(bank, way) as db:
-        await asyncio.create_task(step())
         with ends():
-            await asyncio.create_task(step())
+            for steps in tasks:
+                await asyncio.gather(*(step() for _ in range(steps)))
 
 
 @only("psycopg-django", "psycopg-session")

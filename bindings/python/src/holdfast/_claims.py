@@ -19,7 +19,7 @@ log = logging.getLogger("holdfast")
 _Failures = list[tuple[Claim | None, BaseException]]  # None: of all claims together
 
 
-def _as_one(claims: Sequence[Claim]) -> Claim:
+def as_one(claims: Sequence[Claim]) -> Claim:
     return claims[0] if len(claims) == 1 else Claim.all(*claims)
 
 
@@ -34,17 +34,15 @@ def _release_one(claim: Claim, result: bytes | None) -> None:
         claim.release(result)
 
 
-def acquire(claims: Sequence[Claim], wait_ms: int) -> None:
-    """After an exception some claims may be held, so the caller must undo() them."""
-    claim = _as_one(claims)
+def acquire(claim: Claim, wait_ms: int) -> None:
+    """After an exception the claim or its members may be held, so the caller must undo() them."""
     if _green.library():
         _green.run(claim, partial(claim.start_acquire, wait_ms))
     else:
         claim.acquire(wait_ms, threading.get_ident() == threading.main_thread().ident)
 
 
-async def acquire_async(claims: Sequence[Claim], wait_ms: int) -> None:
-    claim = _as_one(claims)
+async def acquire_async(claim: Claim, wait_ms: int) -> None:
     await _aio.run(claim, partial(claim.start_acquire, wait_ms))
 
 

@@ -40,9 +40,9 @@ class Lock(TransactionalLock):
 
     So a released lock may be waiting for a commit, and that commit for the next waiter. A wait without a timeout
     therefore ends after 10 s if the caller's open transaction has written or locked. It also ends if such a transaction
-    of this process stands still, and may be waiting for the caller: because it keeps this lock, because the code that
-    has used it has ended, or because the caller is a job of a ThreadPoolExecutor. The exception is both a Deadlock and
-    a Busy, and `acquire()` raises it too.
+    of this process is silent for 10 s, and may be waiting for the caller: because it keeps this lock, because the code
+    that has used it has ended, or because the caller is a job of a ThreadPoolExecutor. The exception is both a Deadlock
+    and a Busy, and `acquire()` raises it too.
 
     At REPEATABLE READ, a transaction that has begun before the lock would read old data. With SQLAlchemy on MySQL,
     Holdfast renews the snapshot if the transaction has only read. Otherwise a write that follows a read under the lock

@@ -29,12 +29,12 @@ def acquire(grant: Grant, wait_ms: int, lock_only: bool) -> None:
         _renew(claim, lease_ms)
     for index, first_wait_ms in _nested_readers(grant, wait_ms):
         try:
-            _claims.acquire([grant.claims[index]], first_wait_ms)
+            _claims.acquire(grant.claims[index], first_wait_ms)
         except (Busy, Unreachable) as refusal:
             _go_on_after(refusal, grant, index, wait_ms)
-    while rest := _missing(grant):
-        with _plain.Round(grant, min(wait_ms, deadline.left_ms()), lock_only) as round_ms:
-            return _claims.acquire(rest, round_ms)
+    if rest := _missing(grant):
+        with _plain.Wait(grant, claim := _claims.as_one(rest), wait_ms, lock_only):
+            _claims.acquire(claim, min(wait_ms, deadline.left_ms()))
 
 
 async def acquire_async(grant: Grant, wait_ms: int, lock_only: bool) -> None:
@@ -43,12 +43,12 @@ async def acquire_async(grant: Grant, wait_ms: int, lock_only: bool) -> None:
         await asyncio.to_thread(_renew, claim, lease_ms)
     for index, first_wait_ms in _nested_readers(grant, wait_ms):
         try:
-            await _claims.acquire_async([grant.claims[index]], first_wait_ms)
+            await _claims.acquire_async(grant.claims[index], first_wait_ms)
         except (Busy, Unreachable) as refusal:
             _go_on_after(refusal, grant, index, wait_ms)
-    while rest := _missing(grant):
-        with _plain.Round(grant, min(wait_ms, deadline.left_ms()), lock_only) as round_ms:
-            return await _claims.acquire_async(rest, round_ms)
+    if rest := _missing(grant):
+        with _plain.Wait(grant, claim := _claims.as_one(rest), wait_ms, lock_only):
+            await _claims.acquire_async(claim, min(wait_ms, deadline.left_ms()))
 
 
 def _renew(claim: Claim, lease_ms: int) -> None:
@@ -101,13 +101,15 @@ def _has_times_of(inner: Spec, outer: Grant) -> bool:
 
 
 def _share_claim(outer: Grant, inner: Grant, index: int) -> bool:
+    claims = inner.claims
     with outer.targets[0][0].mutex():
-        share = _share.share(outer.claims[0])
+        share = _share.prepare(outer.claims[0])
+        inner.claims = [*claims[:index], share, *claims[index + 1 :]]
+        _share.begin(share)
     if outer.home is None:  # another thread is releasing it, and may not have seen the share
         _claims.undo([share])
-        return False
-    inner.claims = [*inner.claims[:index], share, *inner.claims[index + 1 :]]
-    return True
+        inner.claims = claims
+    return inner.claims is not claims
 
 
 def _is_under_run(spec: Spec) -> bool:

@@ -26,8 +26,6 @@ class _Share:
 
     def __init__(self, users: _Users) -> None:
         self.users = users
-        with users.mutex:
-            users.ids.add(id(self))
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self.users.claim, name)
@@ -40,9 +38,16 @@ class _Share:
         raise Unsupported("a lock that shares the grant of an outer reader or of a transaction cannot be detached")
 
 
-def share(claim: Claim) -> Claim:
-    """Calls for one claim must not overlap."""
+def prepare(claim: Claim) -> Claim:
+    """Return a share that is not held before begin(). Calls for one claim must not overlap."""
     return cast(Claim, _Share(_users_of(claim) or _users_by_id.setdefault(id(claim), _Users(claim))))
+
+
+def begin(share: Claim) -> None:
+    """Store the share first, or an interruption would leave its claim held for ever."""
+    users = cast(_Share, share).users
+    with users.mutex:
+        users.ids.add(id(share))
 
 
 def origin(claim: Claim) -> Claim:

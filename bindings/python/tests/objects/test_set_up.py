@@ -85,6 +85,20 @@ with engine.begin() as db, holdfast.once_in(db, "{name}"):
     assert run(program) == "" and bank.balance == 1
 
 
+def test_a_wait_ends_if_a_transaction_from_before_the_set_up_may_have_written(run, name):
+    program = f"""
+import threading
+holdfast._guards.transactions.waits.DEFAULT_WAIT_MS = 100
+rival = holdfast.Store().lock("{name}", lock_only=True)
+rival.acquire()
+threading.Timer(2, rival.release).start()
+db = engine.connect()
+db.execute(text("SELECT 1"))
+print(holdfast.lock("{name}").acquire())"""
+    assert "might never end" in (failure := run(program)) and "holdfast.setup_sqlalchemy()" in failure
+    assert run("holdfast.setup_sqlalchemy()" + program).startswith("True\n")
+
+
 def test_a_plain_lock_hears_a_connection_that_was_open_before_it(run, name):
     program = f"""
 db = engine.connect()

@@ -5,7 +5,7 @@ A transaction that writes under the lock gets a share of its claim, so the relea
 that transaction has ended. A lock under which nothing is written is released at once.
 
     sections.py      follows a lock from its acquire to its release; start here
-    waits.py         limits a wait that a kept lock may have made endless
+    waits.py         ends a wait that a kept lock may have made endless
     statements.py    hears the statements of the frameworks
     transactions.py  what an open transaction has done, and which callers may own it
     keeping.py       a claim, and the transactions that keep it
@@ -13,7 +13,7 @@ that transaction has ended. A lock under which nothing is written is released at
 """
 
 from .sections import has_open_writes, note_release, take_kept, watch
-from .statements import note_lock, note_statement
-from .waits import Round
+from .statements import note_lock
+from .waits import Wait
 
-__all__ = ["Round", "has_open_writes", "note_lock", "note_release", "note_statement", "take_kept", "watch"]
+__all__ = ["Wait", "has_open_writes", "note_lock", "note_release", "take_kept", "watch"]

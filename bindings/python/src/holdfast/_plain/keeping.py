@@ -40,7 +40,8 @@ class Keeping:
     def keep_for(self, transaction: object) -> None:
         with self.target[0].mutex():
             if transaction not in self.shares and not self.is_released:
-                self.shares[transaction] = _share.share(self.claim)
+                share = self.shares[transaction] = _share.prepare(self.claim)
+                _share.begin(share)
                 kept[self._key] = self
 
     def note_release(self) -> None:
@@ -64,12 +65,7 @@ class Keeping:
         kinds = self.target[1].kind, wanted[1].kind
         return kinds[0] == kinds[1] or kinds == ("writer", "reader")
 
-    def take(self, lease_ms: int) -> Claim | None:
-        """Return a share for a new grant, or None if the transactions have ended. A fixed lease bounds its block."""
-        with self.target[0].mutex():
-            if not (self.shares and self.is_released and self.is_held):
-                return None
-            share, self.is_released = _share.share(self.claim), False
-            if lease_ms:
-                leases.stop(self.claim)
-        return share
+    def note_block(self, has_fixed_lease: bool) -> None:
+        self.is_released = False
+        if has_fixed_lease:
+            leases.stop(self.claim)

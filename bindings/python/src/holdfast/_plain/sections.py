@@ -1,15 +1,15 @@
 # SPDX-License-Identifier: MIT
 """Follows a plain lock from its acquire to its release."""
 
-import sys
 from collections.abc import Callable
 
+from .. import _share
 from .._caller import runner
 from .._grants import Grant
 from .._native import Claim
 from . import keeping, transactions
 from .keeping import Keeping
-from .statements import watch_django
+from .statements import holders, watch_frameworks
 from .transactions import Transaction
 
 _EXCLUSIVE = ("mutex", "writer")
@@ -39,23 +39,36 @@ def take_kept(grant: Grant) -> list[tuple[Claim, int]]:
     renewals = []
     for index, target in enumerate(grant.targets) if keeping.kept else ():
         kept, lease_ms = keeping.kept.get((target[0], target[1].name)), target[1].lease_ms
-        if kept and kept.covers(target) and kept.owner.continues_in(runner()) and (share := kept.take(lease_ms)):
-            grant.claims = [*grant.claims[:index], share, *grant.claims[index + 1 :]]
-            _section_of(grant).keepings[index] = kept
-            if lease_ms and kept.target[1].lease_ms:
-                renewals.append((kept.claim, lease_ms))
+        if not (kept and kept.covers(target) and kept.owner.continues_in(runner())):
+            continue
+        if _take(kept, grant, index) and lease_ms and kept.target[1].lease_ms:
+            renewals.append((kept.claim, lease_ms))
     return renewals
+
+
+def _take(kept: Keeping, grant: Grant, index: int) -> bool:
+    """The grant gets the share before that counts, so the undoing of an interrupted acquire finds it."""
+    with kept.target[0].mutex():
+        if not (kept.shares and kept.is_released and kept.is_held):
+            return False
+        share = _share.prepare(kept.claim)
+        grant.claims = [*grant.claims[:index], share, *grant.claims[index + 1 :]]
+        _section_of(grant).keepings[index] = kept
+        _share.begin(share)
+        kept.note_block(has_fixed_lease=bool(grant.targets[index][1].lease_ms))
+    return True
 
 
 def watch(grant: Grant, follows_writes: Callable[[int], bool]) -> None:
     indexes = [i for i, (_, spec) in enumerate(grant.targets) if spec.kind in _EXCLUSIVE and follows_writes(i)]
-    if not indexes or grant.owner.plain_locks or not (watch_django() or "sqlalchemy" in sys.modules):
+    if not indexes or grant.owner.plain_locks or not watch_frameworks():
         return
     section = _section_of(grant)
     section.changes = {each: each.changes() for each in transactions.of_this_context()}
     for index in indexes:
         if index not in section.keepings:
             section.keepings[index] = Keeping(grant.targets[index], grant.claims[index], grant.owner)
+    holders.add(grant.owner)
     grant.owner.plain_locks = [section.keepings[index] for index in indexes]
 
 
@@ -68,6 +81,7 @@ def note_release(grant: Grant) -> None:
             transaction.note_release(each, section.changes.get(transaction))
         each.users.clear()
     grant.owner.plain_locks = ()
+    holders.discard(grant.owner)
     for each in section.keepings.values():
         each.note_release()
     grant.section = None

@@ -3,20 +3,24 @@
 
 import sys
 from collections.abc import Callable
-from functools import cache
+from functools import cache, partial
 from typing import Any
+from weakref import WeakSet
 
-from .._caller import registered
+from .._caller import Caller, registered
+from .._guards.frameworks import sqlalchemy_events
 from .._guards.frameworks.open_transactions import Kind, OfDjango, OfSQLAlchemy, has_django
 from .._guards.sql.statements import may_block
 from .keeping import Keeping
 from .transactions import Transaction
 
+holders: WeakSet[Caller] = WeakSet()  # of plain locks. While it is empty, no statement looks for its caller's
+
 
 def note_statement(connection: Any, sql: object, parameters: object, kind: type[Kind]) -> None:
     if not kind.is_open(connection):
         return
-    held = _held()
+    held = _held() if holders else []
     transaction = Transaction.of(connection)
     if transaction or held or kind.has_sessions or may_block(sql):
         (transaction or Transaction(connection, kind)).note(sql, parameters, held)
@@ -34,8 +38,15 @@ def _held() -> list[Keeping]:
     return [each for caller in registered() for each in getattr(caller, "plain_locks", ()) if each.is_held]
 
 
-def watch_django() -> bool:
-    """Watch this thread's connections, and all that are opened later. Return whether the program uses Django."""
+def watch_frameworks() -> bool:
+    """Return whether the program uses one."""
+    if has_sqlalchemy := "sqlalchemy" in sys.modules:
+        sqlalchemy_events.listen_to_engines()
+    return _watch_django() or has_sqlalchemy
+
+
+def _watch_django() -> bool:
+    """Watch this thread's connections, and all that are opened later."""
     if "django.db" not in sys.modules or not has_django():
         return False
     from django.db import connections
@@ -67,3 +78,6 @@ def _around_statement(
 ) -> object:
     note_statement(context["connection"], sql, parameters, OfDjango)
     return execute(sql, parameters, many, context)
+
+
+sqlalchemy_events.observers.append(partial(note_statement, kind=OfSQLAlchemy))

@@ -50,7 +50,8 @@ class Transaction:
         self._kind, self._connection, self._thread = kind, ref(connection), threading.get_ident()
         self._visits: list[ref[_Visit]] = []
         self._under: set[Keeping] = set()  # the locks that it has run under, until their release
-        self._shares: dict[Keeping, Claim] = {}  # of the locks that it has written under
+        self._written: set[Keeping] = set()  # those that it has written under
+        self._shares: list[Claim] = []  # of those, while it releases them
         self._owed: set[Keeping] = set()  # those that the program has released in time
         self._owners: list[Caller] = []
         self._is_older: WeakKeyDictionary[Keeping, bool] | None = None  # whether its snapshot is older than a lock
@@ -123,10 +124,9 @@ class Transaction:
             joins.before_commit.append(self._check_commit)
 
     def _keep(self, keeping: Keeping) -> None:
-        if keeping not in self._shares:
+        if self not in keeping.shares:
+            self._written.add(keeping)
             keeping.keep_for(self)
-            if share := keeping.shares.get(self):
-                self._shares[keeping] = share
 
     def _check_reads(self) -> None:
         """A lock that the transaction has also joined has had its snapshot checked by its guard."""
@@ -135,10 +135,17 @@ class Transaction:
                 is_current = self._has_joined(keeping) or self._kind.are_current(self._connection(), reads)
             except Exception as error:
                 self._refusal = error
-                _refuse_old_reads(keeping.name, error)
+                self._refuse_old_reads(keeping, error)
             if not is_current:
-                _refuse_old_reads(keeping.name, None)
+                self._refuse_old_reads(keeping, None)
             del self._reads[keeping]
+
+    def _refuse_old_reads(self, keeping: Keeping, cause: Exception | None) -> NoReturn:
+        raise TransactionError(
+            f"this write may rest on old data: the transaction has read under the lock {keeping.name!r}, but from a "
+            "snapshot that is older than that lock; commit before you take the lock, or use lock.transaction(db). If "
+            f"the lock does not protect what was read, pass lock_only=True{self._kind.advice(self._connection())}"
+        ) from cause
 
     def _has_joined(self, keeping: Keeping) -> bool:
         key = keeping.target[0], keeping.target[1].name
@@ -163,7 +170,7 @@ class Transaction:
         else:
             self._reads.pop(keeping, None)
         self._under.discard(keeping)
-        if keeping in self._shares and keeping.is_held:
+        if self in keeping.shares and keeping.is_held:
             self._owed.add(keeping)
             self.used_ms = now_ms()
             keeping.owner = self.owner_like(keeping.owner)
@@ -185,20 +192,15 @@ class Transaction:
     async def release(self, awaited: bool) -> None:
         for keeping in list(self._under):
             keeping.users.discard(self)
-        for keeping in list(self._shares):
+        shares = self._shares
+        for keeping in list(self._written):
+            if share := keeping.shares.get(self):
+                shares.append(share)
             keeping.let_go(self)
-        shares = list(self._shares.values())
         try:
             await _claims.release_async(shares) if awaited else _claims.release(shares)
         except Error as error:
             if owed := next(iter(self._owed), None):  # otherwise the program's own release reports it
                 owed.target[0].meter().log.warning("at the end of a transaction: %s", error)
-        self._under, self._shares, self._owed, self._reads, self._owners = set(), {}, set(), {}, []
-
-
-def _refuse_old_reads(name: str, cause: Exception | None) -> NoReturn:
-    raise TransactionError(
-        f"this write may rest on old data: the transaction has read under the lock {name!r}, but from a snapshot that "
-        "is older than that lock; commit before you take the lock, or use lock.transaction(db). If the lock does not "
-        "protect what was read, pass lock_only=True"
-    ) from cause
+        for each in self._under, self._written, self._shares, self._owed, self._reads, self._owners:
+            each.clear()

@@ -18,16 +18,19 @@ Read = tuple[str, object]  # a query and its parameters
 
 _LOCK = " /*!80000 FOR SHARE */ /*M! LOCK IN SHARE MODE */ NOWAIT"
 _TOKENS = re.compile(r"""'[^']*'|"[^"]*"|`[^`]*`|%\(\w+\)s|\(\s*SELECT\b|[()]|\w+|[\\#;]|--|/\*""", re.I)
+_FROM = re.compile(r"\b(?:FROM|TABLE)\b", re.I)
 _UNCLEAR = frozenset({"\\", "#", ";", "--", "/*", "UNION", "EXCEPT", "INTERSECT"})
 
 
 def are_current(connection: Any, reads: Iterable[Read]) -> bool:
     """`connection` is the driver's. A row that another transaction is changing gives that driver's error."""
-    return all(_is_current(partial(_rows, connection, parameters), sql) for sql, parameters in reads)
+    return all(_is_current(partial(_rows, connection, values), sql.rstrip("; \t\r\n")) for sql, values in reads)
 
 
 def _is_current(rows: Callable[[str], list[Any]], sql: str) -> bool:
     """No locking clause reaches into a stored function, or into each part of a view."""
+    if only_reads(sql) and not _FROM.search(sql):  # it uses no table, but may tell the time
+        return True
     locking = only_reads(sql) and _with_locks(sql)
     if not locking or _uses_view(rows(f"EXPLAIN FORMAT=TRADITIONAL {sql}"), locking):
         return False

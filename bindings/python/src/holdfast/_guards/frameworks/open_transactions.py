@@ -1,9 +1,12 @@
 # SPDX-License-Identifier: MIT
 """What a plain lock must know about the transaction of a statement that is about to be sent."""
 
+import gc
+import sys
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Sequence
 from contextlib import suppress
+from functools import cache
 from typing import Any
 from weakref import ref
 
@@ -33,6 +36,11 @@ class Kind(ABC):
         return None
 
     @staticmethod
+    def advice(connection: Any) -> str:
+        """Return the end of a message that refuses its snapshot."""
+        return ""
+
+    @staticmethod
     @abstractmethod
     def are_current(connection: Any, reads: Sequence[old_reads.Read]) -> bool:
         """Return whether these reads from an old snapshot have missed no commit for certain."""
@@ -57,6 +65,20 @@ def has_django() -> bool:
     from django.conf import settings
 
     return bool(settings.configured and django.VERSION >= (4, 1))
+
+
+def has_unheard_transaction() -> bool:
+    """Return whether SQLAlchemy has an open transaction that had begun before Holdfast listened."""
+    return "sqlalchemy" in sys.modules and any((root := each()) and root.is_active for each in _unheard())
+
+
+@cache
+def _unheard() -> list[ref[Any]]:
+    """No list of connections exists. This search is slow, so only a long wait calls for it."""
+    from sqlalchemy.engine import Connection
+
+    connections = [each for each in gc.get_objects() if type(each) is Connection and not history.is_known(each)]
+    return [ref(root) for each in connections if (root := each.get_transaction())]
 
 
 class OfDjango(Kind):
@@ -91,10 +113,7 @@ class OfDjango(Kind):
 
     @staticmethod
     def keeps_old_snapshot(connection: Any) -> bool:
-        """Django chooses READ COMMITTED, unless its settings name another level, or on MySQL none."""
-        level = connection.settings_dict["OPTIONS"].get("isolation_level", "read committed")
-        is_repeatable = "repeatable" in str(getattr(level, "name", level)).lower()
-        if not (is_repeatable or (level is None and connection.vendor == "mysql")):
+        if not Django(connection).repeats_reads():
             return False
         is_in_test = any(block._from_testcase for block in connection.atomic_blocks)
         return not is_in_test and not Django(connection).driver().is_idle(may_ask=True)
@@ -111,6 +130,10 @@ class OfSQLAlchemy(Kind):
     def watch_open(connection: Any) -> Callable[[], bool]:
         transaction = ref(connection.get_transaction())
         return lambda: bool((root := transaction()) and root.is_active)
+
+    @staticmethod
+    def advice(connection: Any) -> str:
+        return history.advice(connection)
 
     @staticmethod
     def unsent_changes(connection: Any) -> Unsent | None:

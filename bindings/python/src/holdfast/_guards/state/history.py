@@ -30,6 +30,11 @@ def of(connection: Any) -> History:
     return History(not getattr(connection.get_transaction(), "_trans_subject", None), is_known=False)
 
 
+def is_known(connection: object) -> bool:
+    """Return whether Holdfast has heard the start of the connection's last transaction."""
+    return _ATTRIBUTE in vars(connection)
+
+
 def advice(connection: Any) -> str:
     """Return the end of a message that refuses this connection's transaction."""
     if bypass.has_seen_start(connection):
