@@ -76,7 +76,9 @@ export async function ownersOf(em: EntityManager, owned: Data[]): Promise<Owners
 /** This filter is off unless a query names it. It then stops that query, which so sends nothing. */
 const OWNER_FILTER = {
   default: false,
-  cond: (_arguments: object, _type: string, em: EntityManager) => Promise.reject(new Answer(em)),
+  cond(_arguments: object, _type: string, em: EntityManager): never {
+    throw new Answer(em);
+  },
 };
 
 /** It comes first, because the program's own filters may fail for want of arguments. */

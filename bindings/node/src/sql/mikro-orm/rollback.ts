@@ -16,15 +16,18 @@ interface Watch {
   /** It leaves the earlier changes as saved. That is their state without Holdfast, if the program flushes too. */
   undoAfterFlush: Undo;
   cancelOrphans: Undo;
+  hasWritten?: boolean;
 }
 
 /** The value is undefined if a call's own checkpoint covers the transaction. */
 const watches = new WeakMap<object, Watch | undefined>();
 
 const WATCHER: Subscriber = {
-  afterFlush({ em }) {
+  afterFlush({ em, uow }) {
     const watch = watches.get(transactionOf(em));
-    if (watch) watch.undo = watch.undoAfterFlush;
+    if (!watch) return;
+    watch.undo = watch.undoAfterFlush;
+    watch.hasWritten ||= uow.getChangeSets().length + uow.getCollectionUpdates().length > 0;
   },
   afterTransactionRollback({ em, transaction }) {
     const watch = watches.get(transaction);
@@ -43,7 +46,7 @@ export async function flush(em: EntityManager): Promise<void> {
   const { undo } = watch;
   await em.flush();
   watch.undo = undo;
-  if (isFirst) watch.undoAfterFlush = await remember(em);
+  if (isFirst && watch.hasWritten) watch.undoAfterFlush = await remember(em);
 }
 
 export function leaveToCaller(em: EntityManager): void {

@@ -44,7 +44,7 @@ export interface EntityManager {
 export interface Subscriber {
   beforeFlush?(event: { em: EntityManager; uow: UnitOfWork }): void;
   onFlush?(event: { em: EntityManager; uow: UnitOfWork }): void;
-  afterFlush?(event: { em: EntityManager }): void;
+  afterFlush?(event: { em: EntityManager; uow: UnitOfWork }): void;
   afterTransactionRollback?(event: { em: EntityManager; transaction: object }): void;
 }
 
