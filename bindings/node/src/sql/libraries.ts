@@ -33,6 +33,7 @@ interface Knex {
   isTransaction?: boolean;
   parentTransaction?: object;
   commit?(): unknown;
+  rollback?(): unknown;
   isCompleted?(): boolean;
   transaction(body: Body): unknown;
   raw(sql: string): unknown;
@@ -118,13 +119,24 @@ function roleOf(isTransaction: boolean, isNested: boolean): Role {
   return isNested ? 'savepoint' : 'transaction';
 }
 
+/** A savepoint that passed for a transaction would let a key count as committed, or a lock as kept. */
+function known<T>(library: string, nesting: T | undefined): T {
+  if (nesting !== undefined) return nesting;
+  throw new HoldfastError(
+    'HF_EUNSUPPORTED',
+    `this version of ${library} does not show whether a transaction is nested; use a version that Holdfast supports, ` +
+      'or pass adapt(transaction, dialect, send)',
+  );
+}
+
 function hasRows(sql: string): boolean {
   return sql.startsWith('SELECT') && !sql.includes(' INTO @');
 }
 
 function prismaSession(prisma: Prisma): Session {
-  const depth = prisma[PRISMA_SCOPE]?.scopeState?.stack?.length ?? 0;
   const isPool = hasMethod(prisma, '$connect');
+  const canNest = !isPool && hasMethod(prisma, '$transaction');
+  const depth = canNest ? known('Prisma', prisma[PRISMA_SCOPE]?.scopeState?.stack?.length) : 0;
   return {
     kind: 'library',
     dialect: dialectOf('Prisma client', prisma._activeProvider),
@@ -154,7 +166,7 @@ function knexSession(knex: Knex): Session {
   return {
     kind: 'library',
     dialect: dialectOf('Knex', knex.client.dialect),
-    role: roleOf(knex.isTransaction === true, isKnexSavepoint(knex)),
+    role: knex.isTransaction ? roleOf(true, known('Knex', isKnexSavepoint(knex))) : 'pool',
     identity: knex,
     origin: knex.client.config,
     transactAnew: knex.isTransaction ? undefined : (body) => knex.transaction(body),
@@ -164,9 +176,11 @@ function knexSession(knex: Knex): Session {
   };
 }
 
-/** Knex 2 has no `parentTransaction`. Its savepoints differ only in their `commit`, which releases. */
-function isKnexSavepoint(knex: Knex): boolean {
-  return knex.parentTransaction !== undefined || /^\(?\w+\)? ?=> ?\w+\.release\(/.test(String(knex.commit));
+/** Knex 2 has no `parentTransaction`. Its savepoints differ only in the source of `commit` and `rollback`. */
+function isKnexSavepoint(knex: Knex): boolean | undefined {
+  if (knex.parentTransaction !== undefined) return true;
+  const call = /\.(release|rollbackTo|commit|rollback)\(\w+, ?\w+\)/.exec(`${knex.commit}${knex.rollback}`);
+  return call ? ['release', 'rollbackTo'].includes(call[1]) : undefined;
 }
 
 function kyselySession(given: Kysely): Session {
@@ -201,7 +215,7 @@ function drizzleSession(drizzle: Drizzle): Session {
   return {
     kind: 'library',
     dialect: dialectOf('Drizzle', drizzle.dialect.constructor[DRIZZLE_KIND]),
-    role: roleOf(hasMethod(drizzle, 'rollback'), (drizzle.nestedIndex ?? 0) > 0),
+    role: hasMethod(drizzle, 'rollback') ? roleOf(true, known('Drizzle', drizzle.nestedIndex) > 0) : 'pool',
     identity: drizzle,
     origin: drizzle.dialect,
     transactAnew: hasMethod(drizzle, 'rollback') ? undefined : (body) => drizzle.transaction(body),
@@ -221,7 +235,7 @@ function typeOrmSession(given: TypeOrm): Session {
   const manager = managerOf(given);
   const runner = manager.queryRunner;
   const source = manager.dataSource ?? manager.connection;
-  const depth = runner?.transactionDepth ?? 0;
+  const depth = runner?.isTransactionActive ? known('TypeORM', runner.transactionDepth) : 0;
   return {
     kind: 'library',
     dialect: dialectOf('TypeORM', source?.options.type),

@@ -70,3 +70,23 @@ withLibraries((library, target) => {
     assert.equal(await account.balance(), 0);
   });
 });
+
+/** Each gives a view of a transaction that lacks the member which tells whether it is nested. */
+const WITHOUT_NESTING: Record<string, (tx: object) => object> = {
+  knex: (tx) => without(tx, 'commit', 'rollback'),
+  prisma: (tx) => without(tx, Symbol.for('prisma.client.transaction.scope_context')),
+  drizzle: (tx) => without(tx, 'nestedIndex'),
+  typeorm: (tx) => Object.create(tx, {
+    queryRunner: { value: without(Reflect.get(tx, 'queryRunner'), 'transactionDepth') },
+  }),
+};
+
+function without(object: object, ...keys: PropertyKey[]): object {
+  return new Proxy({}, { get: (_, key) => (keys.includes(key) ? undefined : Reflect.get(object, key)) });
+}
+
+withLibraries((library, _target, name) => {
+  test('a transaction whose nesting is unknown is refused', () => library.transact(async (tx) => {
+    await refused(onceIn(WITHOUT_NESTING[name](tx), newName(), never), 'HF_EUNSUPPORTED', /is nested.*adapt/);
+  }));
+}, ...Object.keys(WITHOUT_NESTING));
