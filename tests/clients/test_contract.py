@@ -54,8 +54,8 @@ def without_a_rule(folder, file, old, new):
     """Returns the worker and the agent."""
     shutil.copytree(CLIENTS / "node", folder / "node", symlinks=True)
     shutil.copytree(ROOT / "cli/serve", folder / "serve", ignore=shutil.ignore_patterns("*_none.c", "*_windows.c"))
-    replace(folder / ("serve" if file.endswith(".c") else "node/dist") / file, old, new)
-    replace(folder / "node/dist/agent.js", "5 * reply.margin", "-Infinity")  # this ping would stand in for rule 1 or 2
+    replace(folder / ("serve" if file.endswith(".c") else "node/dist/locks") / file, old, new)
+    replace(folder / "node/dist/locks/agent.js", "5 * reply.margin", "-Infinity")  # it would stand in for rule 1 or 2
     worker = ["node", folder / "node/compiled/worker.mjs"]
     if not file.endswith(".c"):
         return worker, HOLDFAST

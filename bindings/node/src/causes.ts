@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 /** The errors inside an error. */
-import { isObject } from './sql/session';
+import { isObject } from './drivers/session';
 
 const ERRORS_MAX = 16;
 

@@ -9,12 +9,12 @@
  * @packageDocumentation
  */
 export type { AsJson, JsonOption, Result } from './as-json';
-export { onceIn, type OnceInOptions } from './database';
+export { onceIn, type OnceInOptions } from './transaction/joined';
 export { ErrorCode, hasCode, HoldfastError } from './error';
-export { Grant, type Work } from './grant';
-export type { Holder } from './holder';
-export { lockIn } from './lock-in';
-export type { LockInOptions } from './lock-in/terms';
+export { Grant, type Work } from './locks/grant';
+export type { Holder } from './locks/holder';
+export { lockIn } from './transaction/lock-in';
+export type { LockInOptions } from './transaction/lock-in/terms';
 export { metrics } from './metrics';
 export type { MetricFamily, Metrics, MetricSample } from './metrics/snapshot';
 export type {
@@ -25,13 +25,13 @@ export type {
   SemaphoreOptions,
   ShutdownOptions,
   StoreOptions,
-} from './options';
+} from './locks/options';
 export type { Hooks } from './orm/hooks';
-export { installGuards, pruneGuards, type InstallOptions } from './schema';
-export type { RefreshOption } from './sql/orm';
-export { adapt } from './sql/recognise';
-export type { Dialect } from './sql/session';
-export { open, Store } from './store';
+export { installGuards, pruneGuards, type InstallOptions } from './transaction/schema';
+export type { RefreshOption } from './orm/orm';
+export { adapt } from './drivers/recognise';
+export type { Dialect } from './drivers/session';
+export { open, Store } from './locks/store';
 export { transaction } from './transaction';
 export { isInDoubt } from './transaction/doubt';
 export type {

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Grant } from '../dist/grant.js';
-import { Lease } from '../dist/lease.js';
+import { Grant } from '../dist/locks/grant.js';
+import { Lease } from '../dist/locks/lease.js';
 import { Limit } from '../dist/limit.js';
 import { PATIENCE } from './support.mjs';
 

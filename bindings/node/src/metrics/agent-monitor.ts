@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 /** Follows the agents of one store: their figures, their deaths, and their replacements. */
-import type { Agent, AgentEvents } from '../agent';
-import { isOutage, type Reply, type Stats } from '../protocol';
+import type { Agent, AgentEvents } from '../locks/agent';
+import { isOutage, type Reply, type Stats } from '../locks/protocol';
 import { within } from '../timers';
 import { warnSparingly } from '../warning';
 import { AGENT_COUNTERS, type AgentGauges } from './figures';

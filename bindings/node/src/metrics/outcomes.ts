@@ -2,7 +2,7 @@
 /** Decides as which outcome an error counts. */
 import { withCauses } from '../causes';
 import { hasCode } from '../error';
-import type { LockOptions } from '../options';
+import type { LockOptions } from '../locks/options';
 import { isInDoubt } from '../transaction/doubt';
 import type { AcquireOutcome, TransactionOutcome } from './figures';
 import type { Meter } from './meter';

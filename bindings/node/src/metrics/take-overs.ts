@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MIT
 /** Counts and logs the take-overs that a server reports to this program. */
 import type { EventEmitter } from 'node:events';
+import { hasMethod, type Session } from '../drivers/session';
 import { listNames } from '../names';
 import { messageOf } from '../sql/refusals';
-import { hasMethod, type Session } from '../sql/session';
 import type { Meter } from './meter';
 
 /** A call that waits in the database. Its names are its locks, or else its key. */

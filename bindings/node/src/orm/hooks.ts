@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 /** An ORM that Holdfast knows only through the hooks of `adapt()`. */
 import { HoldfastError } from '../error';
-import { refuseRefresh, type Orm } from '../sql/orm';
+import { refuseRefresh, type Orm } from './orm';
 
 /** What Holdfast needs of an ORM that caches objects or delays its writes. Each may return a promise. */
 export interface Hooks {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MIT
 /** What MySQL can do only outside a transaction. Nobody waits for it, and its failure fails no call. */
+import { behindEnd } from '../drivers/before-end';
+import { connectionOf } from '../drivers/connection';
+import type { Session } from '../drivers/session';
 import { countTakeOver, type Waiter } from '../metrics/take-overs';
-import { behindEnd } from './before-end';
-import { connectionOf } from './connection';
-import type { Session } from './session';
 import { run, selectText } from './statements';
 
 const ROWS_PER_SWEEP = 64;

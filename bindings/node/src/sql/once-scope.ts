@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MIT
 /** The scope of `onceIn()`. Another language can store a result that exceeds MySQL's packet in hexadecimal. */
 import { createHash } from 'node:crypto';
+import { firstRow } from '../drivers/drivers';
+import type { Session } from '../drivers/session';
 import type { Limit } from '../limit';
-import { firstRow } from './drivers';
 import { hexOf, type Mark } from './mark';
 import { codeOf, messageOf } from './refusals';
 import { Scope } from './scope';
-import type { Session } from './session';
 import { run } from './statements';
 
 export class OnceScope extends Scope {

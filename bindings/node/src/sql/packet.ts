@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 /** MySQL answers a statement beyond max_allowed_packet by closing the connection, so a large one is checked first. */
+import type { Session } from '../drivers/session';
 import { HoldfastError } from '../error';
-import type { Session } from './session';
 import { findAnswer, newNonce, run } from './statements';
 
 const LARGE_STATEMENT = 128 * 1024;

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MIT
 /** Runs a part of a transaction, so that its failure leaves the rest as it was, or else says that the rest is lost. */
+import type { Session } from '../drivers/session';
 import { hasCode, HoldfastError } from '../error';
 import { findCut } from '../transaction/ended';
 import { messageOf, translateConflict } from './refusals';
 import type { Scope } from './scope';
-import type { Session } from './session';
 import { END_TRANSACTION, run, tryToRun } from './statements';
 
 const SAVEPOINT = 'SAVEPOINT holdfast_once';

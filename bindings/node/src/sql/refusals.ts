@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 /** Translates the errors of a database, however a library has wrapped them. */
 import { withCauses } from '../causes';
+import { isObject, type Dialect } from '../drivers/session';
 import { HoldfastError } from '../error';
-import { isObject, type Dialect } from './session';
 
 /** `code` is PostgreSQL's SQLSTATE, MySQL's error number, or Holdfast's own, such as LK001. */
 interface ServerError {

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MIT
 /** The routines holdfast_open and holdfast_close, between which the server enforces a guard and a mark. */
+import { hasLibraryEnded, type Session } from '../drivers/session';
 import { HoldfastError } from '../error';
 import type { Limit } from '../limit';
 import { hexOf, KEEP_MAX, resultIn, type Mark } from './mark';
 import { runWithResult } from './packet';
-import { hasLibraryEnded, type Session } from './session';
 import { findAnswer, newNonce, run, unknownAnswer } from './statements';
 
 /** What a routine has answered, or nothing if the library's response has no answer. */

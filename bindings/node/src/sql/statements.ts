@@ -2,10 +2,10 @@
 /** Sends Holdfast's own statements, and reads their answers. */
 import { randomBytes } from 'node:crypto';
 import { types } from 'node:util';
+import { hasMethod, isObject, type Session } from '../drivers/session';
 import { HoldfastError } from '../error';
+import { countStatement } from '../orm/tally';
 import { refusesSavepoints, translateRefusal } from './refusals';
-import { hasMethod, isObject, type Session } from './session';
-import { countStatement } from './tally';
 
 /** On MySQL, a plain ROLLBACK closes a connection whose permission asks for that. */
 export const END_TRANSACTION = 'ROLLBACK AND NO CHAIN NO RELEASE';

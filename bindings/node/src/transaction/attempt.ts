@@ -1,18 +1,16 @@
 // SPDX-License-Identifier: MIT
 /** One call of `begin`, which is the application's code, and so is not trusted. */
+import { surviveEnd } from '../drivers/connection';
+import { transactionOf } from '../drivers/recognise';
+import type { Session } from '../drivers/session';
 import { hasCode, HoldfastError } from '../error';
-import { monotonicNow } from '../lease';
 import { DEFAULT_WAIT } from '../limit';
-import { serveOverdue } from '../lock-in/look';
+import { monotonicNow } from '../locks/lease';
 import { noteTakeOver, watchTakeOvers, type Waiter } from '../metrics/take-overs';
-import { surviveEnd } from '../sql/connection';
+import { refuseResultCache, type Checkpoint, type RefreshOption } from '../orm/orm';
 import { digestIn } from '../sql/mark';
-import { refuseResultCache, type Checkpoint, type RefreshOption } from '../sql/orm';
-import { transactionOf } from '../sql/recognise';
 import { codeOf, findServerError, messageOf, translateConflict, translateRefusal } from '../sql/refusals';
-import { Reload } from '../sql/reload';
 import { nested, type Terms } from '../sql/scope';
-import type { Session } from '../sql/session';
 import { mayAutocommit } from '../sql/statements';
 import { within } from '../timers';
 import type { Transactor } from './begin';
@@ -28,10 +26,12 @@ import {
 import { inDoubt, isCertain } from './doubt';
 import { enclose, type Enclosing } from './enclosing';
 import { findCut, noteEnded, SHORTEST_SILENCE } from './ended';
+import { serveOverdue } from './lock-in/look';
 import { MysqlScope } from './mysql';
 import { Overlap } from './overlap';
 import type { Pipeline } from './pipeline';
 import { PostgresqlScope } from './postgresql';
+import { Reload } from './reload';
 
 const EXAMPLE = 'write it like (fn) => db.transaction(fn)';
 const LEFT_OPEN = 'begin has left its transaction open, and the work is still part of it';

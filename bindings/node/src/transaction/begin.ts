@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MIT
 /** Turns the argument `begin` into a function that runs a transaction. */
+import { findSession } from '../drivers/recognise';
+import type { Session, Transact } from '../drivers/session';
 import { HoldfastError } from '../error';
-import { findSession } from '../sql/recognise';
 import { nested } from '../sql/scope';
-import type { Session, Transact } from '../sql/session';
 import { checkNoTransaction, isBusy, transactOnConnection, transactOnPool } from './driver';
 
 export interface Transactor {

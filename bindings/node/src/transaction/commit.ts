@@ -7,11 +7,11 @@
  * commit. Under a library it reads pg's answer if the library shows its connection. Otherwise it asks the server.
  */
 import { withCauses } from '../causes';
+import { sessionOf } from '../drivers/recognise';
+import { isObject, type Session, type Transact } from '../drivers/session';
 import { HoldfastError } from '../error';
-import { sessionOf } from '../sql/recognise';
 import { codeOf, lacksRoutine, messageOf } from '../sql/refusals';
 import type { Scope } from '../sql/scope';
-import { isObject, type Session, type Transact } from '../sql/session';
 import { within } from '../timers';
 import { inDoubt } from './doubt';
 

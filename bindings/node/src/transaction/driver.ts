@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MIT
 /** The transaction function that pg, mysql2 and mariadb lack. */
+import { close } from '../drivers/connection';
+import { isRollback } from '../drivers/drivers';
+import { sessionOf } from '../drivers/recognise';
+import { hasMethod, type Session } from '../drivers/session';
 import { hasCode, HoldfastError } from '../error';
-import { close } from '../sql/connection';
-import { isRollback } from '../sql/drivers';
-import { sessionOf } from '../sql/recognise';
 import { nested } from '../sql/scope';
-import { hasMethod, type Session } from '../sql/session';
 import { isInTransaction, run, selectText, tryToRun } from '../sql/statements';
 import { rolledBack } from './commit';
 import { Pipeline } from './pipeline';

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 /** What a `lockIn()` knows about the `transaction()` in whose work it runs. */
-import type { Session } from '../sql/session';
+import type { Session } from '../drivers/session';
 import type { Transactor } from './begin';
 import type { Overlap } from './overlap';
 

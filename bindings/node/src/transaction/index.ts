@@ -3,10 +3,10 @@
 import type { JsonOption, Result } from '../as-json';
 import { hasCode, HoldfastError } from '../error';
 import { Limit } from '../limit';
+import type { PeriodMark } from '../locks/protocol';
 import { withoutStore, type Meter } from '../metrics/meter';
 import { outcomeOfTransaction } from '../metrics/outcomes';
 import { checkStoreNames, quote } from '../names';
-import type { PeriodMark } from '../protocol';
 import { decodeResult, encodeAsJson, encodeExactly, RESULT_MAX } from '../result';
 import { digestOf, finiteKeep, STORE_KEEP_MAX } from '../sql/mark';
 import { nested, type Terms } from '../sql/scope';

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 /** MySQL limits an idle transaction only through wait_timeout, which also ends a connection that has none. */
-import type { Session } from '../sql/session';
+import type { Session } from '../drivers/session';
 import { tryToRun } from '../sql/statements';
 import { startTimer, stopTimer } from '../timers';
 import { isBusy } from './driver';

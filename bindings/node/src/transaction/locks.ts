@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: MIT
 /** The grants that one try of `transaction()` holds. */
-import { checkStamps } from '../database';
 import { HoldfastError } from '../error';
-import type { Grant } from '../grant';
-import { monotonicNow } from '../lease';
 import type { Limit } from '../limit';
+import type { Grant } from '../locks/grant';
+import { monotonicNow } from '../locks/lease';
+import type { Holdings } from '../locks/nesting';
+import type { LockOptions, OnceOptions } from '../locks/options';
+import type { PeriodMark } from '../locks/protocol';
 import type { Meter } from '../metrics/meter';
-import type { Holdings } from '../nesting';
-import type { LockOptions, OnceOptions } from '../options';
-import type { PeriodMark } from '../protocol';
 import { fitIntoStore } from '../result';
 import { refuseAbortedWork } from '../signals';
 import { STORE_KEEP_MAX } from '../sql/mark';
+import { checkStamps } from './joined';
 import type { TransactionContext, TransactionOptions } from './types';
 
 /** The store's word that the work is done. It has no `periodMark` if the database may have forgotten the period. */

@@ -3,12 +3,12 @@
  * The scope of a whole transaction on MySQL. From holdfast_begin to holdfast_end, the connection may write to protected
  * tables.
  */
-import { beforeEnd } from '../sql/before-end';
+import { beforeEnd } from '../drivers/before-end';
+import { connectionOf } from '../drivers/connection';
+import { hasLibraryEnded, type Session } from '../drivers/session';
 import { drawSweep, rowsOf, sweepSometimes, takeSweep } from '../sql/chores';
-import { connectionOf } from '../sql/connection';
 import { codeOf } from '../sql/refusals';
 import { Scope, type Answer, type Terms } from '../sql/scope';
-import { hasLibraryEnded, type Session } from '../sql/session';
 import { END_TRANSACTION, tryToRun, unknownAnswer } from '../sql/statements';
 import type { Transactor } from './begin';
 import type { Ending, OuterScope } from './commit';

@@ -4,9 +4,9 @@ import { types } from 'node:util';
 import { checkJsonOption, type JsonOption } from '../as-json';
 import { HoldfastError } from '../error';
 import { checkKey, checkText } from '../names';
+import { checkRefreshOption } from '../orm/orm';
 import { checkSignal } from '../signals';
 import { finiteKeep, KEEP_MAX } from '../sql/mark';
-import { checkRefreshOption } from '../sql/orm';
 import type { TransactionOptions } from './types';
 
 const KEEP_MIN = 100;

@@ -4,8 +4,8 @@
  * of its own. Pgpool-II would judge "BEGIN; SELECT ..." by its first word, and send the work's reads to a standby.
  */
 import type { Writable } from 'node:stream';
+import { hasMethod } from '../drivers/session';
 import { translateRefusal } from '../sql/refusals';
-import { hasMethod } from '../sql/session';
 
 interface Client {
   query(batch: Batch): unknown;

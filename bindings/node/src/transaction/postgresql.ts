@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 /** The scope of a whole transaction on PostgreSQL, which can tell the outcome of a transaction by its id. */
-import { monotonicNow } from '../lease';
+import type { Session } from '../drivers/session';
+import { monotonicNow } from '../locks/lease';
 import { nested, Scope, type Answer, type Terms } from '../sql/scope';
-import type { Session } from '../sql/session';
 import { findAnswer, run, unknownAnswer } from '../sql/statements';
 import type { Ending, OuterScope } from './commit';
 import type { Pipeline } from './pipeline';

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 /** The public types of `transaction()`. */
-import type { LockOptions } from '../options';
-import type { RefreshOption } from '../sql/orm';
+import type { LockOptions } from '../locks/options';
+import type { RefreshOption } from '../orm/orm';
 
 declare const transactionType: unique symbol;
 

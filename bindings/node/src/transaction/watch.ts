@@ -4,7 +4,7 @@
  * success. The connection of pg emits each of the server's messages, so the truth costs no round trip.
  */
 import type { EventEmitter } from 'node:events';
-import { hasMethod, isObject } from '../sql/session';
+import { hasMethod, isObject } from '../drivers/session';
 import type { Ending } from './commit';
 
 const IDLE = 'I';
