@@ -2,7 +2,7 @@
 /** Finds out which library an object belongs to. */
 import { HoldfastError } from '../error';
 import { hookedOrm, type Hooks } from '../orm/hooks';
-import { isEntityManager, mikroOrmSession } from '../orm/mikro-orm';
+import { connectMikroOrm, isEntityManager, mikroOrmSession } from '../orm/mikro-orm';
 import { driverSession } from './drivers';
 import { librarySession } from './libraries';
 import { isObject, type Dialect, type Session } from './session';
@@ -63,6 +63,12 @@ export function sessionOf(value: unknown): Session {
     'Holdfast does not know this database object; pass the transaction of a library that it knows, and no pool, or ' +
       'pass adapt(transaction, dialect, send)',
   );
+}
+
+/** The same for a library that may not have connected yet. */
+export async function connectedSessionOf(value: unknown): Promise<Session> {
+  await connectMikroOrm(value);
+  return sessionOf(value);
 }
 
 /** The session of something that sends all statements on one connection. */

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: MIT
 /** Installs and prunes the guards' tables and routines. */
-import { sessionOf } from '../drivers/recognise';
+import { connectedSessionOf } from '../drivers/recognise';
 import { isObject, type Dialect, type Session, type Transact } from '../drivers/session';
 import { HoldfastError } from '../error';
-import { connectMikroOrm } from '../orm/mikro-orm';
 import { findServerError, howToInstall } from '../sql/refusals';
 import { MYSQL_EXISTING, MYSQL_REPLACE, MYSQL_TOO_OLD, SCHEMA } from '../sql/schema.generated';
 import { END_TRANSACTION, findAnswer, isInTransaction, newNonce, run, tryToRun } from '../sql/statements';
@@ -118,8 +117,7 @@ export async function pruneGuards(database: object): Promise<void> {
 }
 
 async function outsideTransaction(call: string, database: object): Promise<Session> {
-  await connectMikroOrm(database);
-  const session = sessionOf(database);
+  const session = await connectedSessionOf(database);
   if (await isInTransaction(session)) throw insideTransaction(call);
   return session;
 }
