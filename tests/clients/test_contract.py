@@ -14,7 +14,7 @@ MAIN = "int serve_main(int, char **); int main(int argc, char **argv) { return s
 
 # Without the rule: the file, its text, the replacement, and the fault with its harm. Node stands for the clients.
 CONTROLS = {
-    1: ("agent.js", "done(reply, asked)", "done(reply, new lease_1.Instant())", faults.grant_lies_in_the_pipe,
+    1: ("agent.js", "done(reply, asked)", "done(reply, new instant_1.Instant())", faults.grant_lies_in_the_pipe,
         "two holders"),
     2: ("claim.c", "(until_us - asked_us)", "(until_us - now_us)", faults.long_wait, "does not answer"),
     3: ("serve.c", " && host_parent_has_died()", "", faults.connection_closed, "two holders"),
@@ -24,7 +24,7 @@ CONTROLS = {
     7: ("agent.js", "if (reply.pin)", "if (false)", faults.agent_killed, "two holders"),
     8: ("lease.js", "left <= least", "left <= -this.valid", faults.agent_killed, "the signal came late"),
     9: ("host_posix.c", " | O_NONBLOCK", "", faults.application_stopped_with_a_full_pipe, "does not answer"),
-    10: ("lease.js", "Date.now() - this.#wall", "0", faults.machine_suspended, "time is left"),
+    10: ("../instant.js", "Date.now() - this.#wall", "0", faults.machine_suspended, "time is left"),
 }
 
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 /** Shares the time of the option `wait` among all waits of one call. Times are in milliseconds. */
 import { HoldfastError } from './error';
-import { monotonicNow } from './locks/lease';
+import { monotonicNow } from './instant';
 
 /** The longest wait in the database for a call without a limit. */
 export const DEFAULT_WAIT = 10_000;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 /** Warnings that would otherwise come with each call. */
-import { monotonicNow } from './locks/lease';
+import { monotonicNow } from './instant';
 
 const MINUTE = 60_000;
 const LINES_PER_MINUTE = 10;

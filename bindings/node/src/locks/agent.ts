@@ -2,11 +2,12 @@
 /** The waits and leases of one `holdfast serve`, under the safety rules of cli/serve/protocol.md. */
 import { closeSync, openSync } from 'node:fs';
 import { HoldfastError, type ErrorCode } from '../error';
+import { Instant, monotonicNow } from '../instant';
 import { sleep, startTimer, stopTimer, within } from '../timers';
 import { Channel } from './channel';
 import { IdMap } from './id-map';
 import type { Launch } from './launch';
-import { Instant, Lease, monotonicNow } from './lease';
+import { Lease } from './lease';
 import { failure, type Reply, type Stats } from './protocol';
 
 const HELLO_PATIENCE = 60_000;

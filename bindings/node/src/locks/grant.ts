@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: MIT
+import { monotonicNow } from '../instant';
 import { withoutStore, type Meter } from '../metrics/meter';
 import { listNames } from '../names';
 import type { RefreshOption } from '../orm/orm';
@@ -6,7 +7,7 @@ import { onAbort } from '../signals';
 import { guard } from '../transaction/joined';
 import { warnSparingly } from '../warning';
 import type { Agent } from './agent';
-import { monotonicNow, type Lease } from './lease';
+import type { Lease } from './lease';
 import type { LockOptions } from './options';
 import { errorOf, failure, periodMarkOf, type PeriodMark, type Reply } from './protocol';
 

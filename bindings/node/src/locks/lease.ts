@@ -1,23 +1,8 @@
 // SPDX-License-Identifier: MIT
 /** How long this program may rely on a grant. */
-import { performance } from 'node:perf_hooks';
-import { runInNewContext } from 'node:vm';
 import { HoldfastError } from '../error';
+import type { Instant } from '../instant';
 import type { Reply } from './protocol';
-
-// A test's fake clock must not end a lease. It replaces the globals, but neither these two clocks.
-const Date: DateConstructor = runInNewContext('Date');
-export const monotonicNow = performance.now.bind(performance);
-
-/** A time on two clocks, because the monotonic one stops while the machine is suspended. */
-export class Instant {
-  readonly #monotonic = monotonicNow();
-  readonly #wall = Date.now();
-
-  get elapsed(): number {
-    return Math.max(monotonicNow() - this.#monotonic, Date.now() - this.#wall);
-  }
-}
 
 /** If the program has closed its store, the holder sees a loss, but nothing has gone wrong. */
 export type LeaseEnd = 'lost' | 'released' | 'closed';

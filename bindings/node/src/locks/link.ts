@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MIT
 /** A store's link to its agent: the first connection, the replacement of a dead agent, and the end. */
+import { monotonicNow } from '../instant';
 import { AgentMonitor } from '../metrics/agent-monitor';
 import { newFigures } from '../metrics/figures';
 import { Meter } from '../metrics/meter';
@@ -7,7 +8,6 @@ import { onAbort } from '../signals';
 import { startTimer, within } from '../timers';
 import { Agent, CLOSED } from './agent';
 import type { Launch } from './launch';
-import { monotonicNow } from './lease';
 import type { LockOptions } from './options';
 import { errorOf, isOutage, type Reply } from './protocol';
 import { withCause } from './wait';

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 import { checkJsonOption, type JsonOption, type Result } from '../as-json';
 import { hasCode, HoldfastError } from '../error';
+import { monotonicNow } from '../instant';
 import { scrape } from '../metrics';
 import { outcomeOfAcquire } from '../metrics/outcomes';
 import type { Metrics } from '../metrics/snapshot';
@@ -15,7 +16,6 @@ import { Grant, type Work } from './grant';
 import { holderOf, type Holder } from './holder';
 import { prepareLaunch } from './launch';
 import { Leader } from './leader';
-import { monotonicNow } from './lease';
 import { Link } from './link';
 import { Holdings, type Holding } from './nesting';
 import {

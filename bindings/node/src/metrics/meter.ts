@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 /** Counts each event for its store and for the process, so that the process need not remember a closed store. */
-import { monotonicNow } from '../locks/lease';
+import { monotonicNow } from '../instant';
 import {
   newPrefixWaits,
   observe,

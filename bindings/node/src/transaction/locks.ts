@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MIT
 /** The grants that one try of `transaction()` holds. */
 import { HoldfastError } from '../error';
+import { monotonicNow } from '../instant';
 import type { Limit } from '../limit';
 import type { Grant } from '../locks/grant';
-import { monotonicNow } from '../locks/lease';
 import type { Holdings } from '../locks/nesting';
 import type { LockOptions, OnceOptions } from '../locks/options';
 import type { PeriodMark } from '../locks/protocol';

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 /** The scope of a whole transaction on PostgreSQL, which can tell the outcome of a transaction by its id. */
 import type { Session } from '../drivers/session';
-import { monotonicNow } from '../locks/lease';
+import { monotonicNow } from '../instant';
 import { nested, Scope, type Answer, type Terms } from '../sql/scope';
 import { findAnswer, run, unknownAnswer } from '../sql/statements';
 import type { Ending, OuterScope } from './commit';

@@ -3,7 +3,7 @@
 import { inTime } from '../../drivers/connection';
 import type { Session, Transact } from '../../drivers/session';
 import { HoldfastError } from '../../error';
-import { monotonicNow } from '../../locks/lease';
+import { monotonicNow } from '../../instant';
 import { countTakeOver } from '../../metrics/take-overs';
 import { messageOf } from '../../sql/refusals';
 import { END_TRANSACTION, run, selectText } from '../../sql/statements';

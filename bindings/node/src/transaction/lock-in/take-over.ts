@@ -2,7 +2,7 @@
 /** Chooses the connection through which a call on MySQL looks for a silent holder, after a wait in vain. */
 import type { Session } from '../../drivers/session';
 import { hasCode, HoldfastError } from '../../error';
-import { monotonicNow } from '../../locks/lease';
+import { monotonicNow } from '../../instant';
 import { codeOf, hasSqlState } from '../../sql/refusals';
 import { beforeRelease, transactOnPool } from '../driver';
 import { enclosingOf } from '../enclosing';

@@ -4,8 +4,8 @@
  * open its snapshot. So that reload comes ahead of the lock, and stands if the names have had no holder since.
  */
 import { hasLibraryEnded, type Session } from '../../drivers/session';
+import { monotonicNow } from '../../instant';
 import type { Limit } from '../../limit';
-import { monotonicNow } from '../../locks/lease';
 import { refuseRefresh, type RefreshOption, type Renewal } from '../../orm/orm';
 import { runningTally } from '../../orm/tally';
 import { FreshStart } from './fresh-start';
