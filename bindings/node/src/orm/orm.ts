@@ -30,14 +30,29 @@ export interface Orm {
   clear?(): unknown;
 }
 
+/** On PostgreSQL, a reload with this horizon has seen all transactions with lower ids. */
+export type Horizon = bigint;
+
+/** What is known about the other holders of a lock's names. */
+export interface Holders {
+  /** They have had none since `reloadAhead()`, or since `lastHorizon()`. */
+  noneSince?: 'ahead' | 'horizon';
+  /** The horizon of a reload that begins now. */
+  horizon?: Horizon;
+}
+
 /** Makes the ORM's earlier objects show what the last holder of one lock has written. */
 export interface Renewal {
   /** It is false if there is nothing to reload. */
   canReloadAhead?(): boolean;
   /** Reloads before the lock, without a write, and tells whether it could. Each query must pass `countStatement()`. */
   reloadAhead?(): Promise<boolean>;
-  /** Follows the lock. If the objects are current, the names have had no holder since `reloadAhead()`. */
-  finish(areCurrent: boolean): Promise<void>;
+  /** Whether the objects are so many that a question about earlier holders costs less than their reload. */
+  hasManyObjects?(): boolean;
+  /** The oldest horizon of the objects whose last reload still counts. */
+  lastHorizon?(): Horizon | undefined;
+  /** Follows the lock. */
+  finish(holders: Holders): Promise<void>;
 }
 
 /** The state of an ORM's objects before the work. */

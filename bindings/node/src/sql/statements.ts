@@ -74,7 +74,7 @@ function membersOf(value: unknown): unknown[] {
   return isObject(value) && !types.isUint8Array(value) ? Object.values(value) : [];
 }
 
-/** Returns the value of an expression of MySQL, which must not be NULL. */
+/** Returns the value of an expression, which must not be NULL. */
 export async function selectText(session: Session, expression: string): Promise<string> {
   const nonce = newNonce();
   const answer = findAnswer(await run(session, `SELECT CONCAT('hf1:${nonce}:', ${expression}) AS v`), nonce);

@@ -54,23 +54,25 @@ export function ownersIn(em: EntityManager): Promise<Owners> {
   return ownersOf(em, [...em.getUnitOfWork().getIdentityMap()].filter(isOwned));
 }
 
-/** The entity manager of a RequestContext cannot be asked, because it passes each query on to the transaction. */
+/**
+ * The entity manager of a RequestContext cannot be asked, because it passes each query on to the transaction. It has
+ * its entities in its identity map, as has each owner that is outside a transaction.
+ */
 export async function ownersOf(em: EntityManager, owned: Data[]): Promise<Owners> {
-  const owners: Owners = new Map();
-  if (owned.length === 0) return owners;
+  const [owners, listed]: Owners[] = [new Map(), new Map()];
+  const list = (owner: EntityManager) => {
+    for (const entity of owner.getUnitOfWork(false).getIdentityMap())
+      if (!listed.has(entity)) listed.set(entity, owner);
+  };
   const request = em.config.get('context')(em.name);
-  const ofRequest = new Set(request?.getUnitOfWork(false).getIdentityMap());
-  const unknown: Data[] = [];
+  if (request && owned.length > 0) list(request);
   for (const entity of owned) {
-    const owner = ownerOf(entity) ?? (ofRequest.has(entity) ? request : undefined);
-    if (owner) owners.set(entity, owner);
-    else unknown.push(entity);
+    const known = ownerOf(entity) ?? listed.get(entity);
+    const owner = known ?? (await ASKING.during(em.config, () => askForOwner(entity)));
+    if (!known && !owner.getTransactionContext()) list(owner);
+    owners.set(entity, owner);
   }
-  if (unknown.length === 0) return owners;
-  return ASKING.during(em.config, async () => {
-    for (const entity of unknown) owners.set(entity, await askForOwner(entity));
-    return owners;
-  });
+  return owners;
 }
 
 /** This filter is off unless a query names it. It then stops that query, which so sends nothing. */

@@ -24,14 +24,14 @@ export async function checkpoint(em: EntityManager): Promise<Checkpoint> {
 export async function remember(em: EntityManager): Promise<Undo> {
   const reportLosses = await foreseeLosses(em);
   const unit = em.getUnitOfWork();
-  const known = [...unit.getIdentityMap(), ...unit.getPersistStack()];
-  const persisted = known.filter((entity) => !entities.isStored(em, entity));
   const all = entities.withNewRelatives(em);
   const stored = all.filter((entity) => entities.isStored(em, entity));
   const unsaved = all.filter((entity) => !entities.isStored(em, entity));
+  const known = new Set(unsaved.length > 0 ? [...unit.getIdentityMap(), ...unit.getPersistStack()] : []);
+  const persisted = unsaved.filter((entity) => known.has(entity));
   const [orphans, removed] = [[...unit.getOrphanRemoveStack()], [...unit.getRemoveStack()]];
   const seen = new Set<unknown>(all);
-  const undos = all.flatMap((entity) => undosOf(em, entity, seen));
+  const undos = all.map((entity) => undosOf(em, entity, seen));
   return () => {
     reportLosses();
     for (const entity of stored) revive(entity);
@@ -39,7 +39,7 @@ export async function remember(em: EntityManager): Promise<Undo> {
     // An entity that the work has deleted is no longer managed, and only a merge that cascades takes it back.
     const deleted = stored.filter((entity) => !entities.isManaged(entity));
     for (const entity of deleted) unit.merge(entity);
-    for (const each of undos) each();
+    for (const each of undos.flat()) each();
     unit.clear(); // of the work's new entities and pending deletions
     for (const entity of unsaved) unit.unsetIdentity(entity); // a flush has made it count as stored
     for (const entity of [...stored.filter((each) => present.has(each)), ...deleted]) entities.manage(unit, entity);

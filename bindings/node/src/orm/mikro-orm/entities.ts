@@ -148,15 +148,19 @@ export function dirtyCollectionsOf(em: EntityManager, entity: Data): Property[] 
 }
 
 export function relativesOf(em: EntityManager, entity: Data): Data[] {
-  return metaOf(em, entity).relations.flatMap<Data>((property) =>
-    isToMany(property) ? elementsOf(entity, property.name) : (targetOf(entity[property.name]) ?? []),
-  );
+  const relatives: Data[] = [];
+  for (const property of metaOf(em, entity).relations) {
+    const found = isToMany(property) ? elementsOf(entity, property.name) : [targetOf(entity[property.name])];
+    for (const relative of found) if (relative) relatives.push(relative);
+  }
+  return relatives;
 }
 
 /** All that the entity manager knows. A flush also inserts the new entities to which it cascades. */
 export function withNewRelatives(em: EntityManager): Data[] {
   const unit = em.getUnitOfWork();
-  const all = new Set([...unit.getIdentityMap(), ...unit.getPersistStack()]);
+  const all = new Set(unit.getIdentityMap());
+  for (const entity of unit.getPersistStack()) all.add(entity);
   for (const entity of all) {
     for (const relative of relativesOf(em, entity)) if (!isStored(em, relative)) all.add(relative);
   }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 /** Notes before each flush what a transaction has loaded or made since a checkpoint, because a flush hides that. */
 import * as entities from './entities';
+import { forgetReload } from './reloads';
 import { undosOf } from './state';
 import type { Data, EntityManager, Subscriber, Undo } from './types';
 
@@ -24,10 +25,14 @@ export class Journal {
   readonly #loaded = new WeakMap<Data, Loaded>();
   readonly #made = new WeakMap<Data, Undo[]>();
   readonly #earlier: Set<Data>;
+  /** The earlier entities that have all their values, so that the checkpoint alone can restore them. */
+  readonly #complete: Set<Data>;
   readonly #open: Set<Journal>;
 
   constructor(em: EntityManager) {
-    this.#earlier = new Set(entities.withNewRelatives(em));
+    const earlier = entities.withNewRelatives(em);
+    this.#earlier = new Set(earlier);
+    this.#complete = new Set(earlier.filter((entity) => isComplete(em, entity)));
     this.#open = (journals.get(entities.transactionOf(em)) ?? new Set()).add(this);
     journals.set(entities.transactionOf(em), this.#open);
     entities.subscribe(em, WRITER);
@@ -39,16 +44,17 @@ export class Journal {
 
   note(em: EntityManager): void {
     const all = entities.withNewRelatives(em);
-    const seen = new Set<unknown>(all);
-    for (const entity of all.filter((each) => !this.#made.has(each))) {
+    let seen: Set<unknown> | undefined;
+    for (const entity of all.filter((each) => !this.#complete.has(each) && !this.#made.has(each))) {
       if (entities.isStored(em, entity)) this.#noteStored(em, entity);
-      else this.#made.set(entity, this.#earlier.has(entity) ? [] : undosOf(em, entity, seen));
+      else this.#made.set(entity, this.#earlier.has(entity) ? [] : undosOf(em, entity, (seen ??= new Set(all))));
     }
   }
 
   #noteStored(em: EntityManager, entity: Data): void {
     const loaded = this.#loaded.get(entity) ?? { snapshot: {}, changedCollections: new Set<string>() };
-    loaded.snapshot = { ...entities.snapshotOf(em, entity), ...loaded.snapshot };
+    const snapshot = entities.snapshotOf(em, entity);
+    for (const key in snapshot) if (!(key in loaded.snapshot)) loaded.snapshot[key] = snapshot[key];
     for (const { name } of this.#earlier.has(entity) ? entities.metaOf(em, entity).props : []) {
       if (!(name in loaded.snapshot) && entity[name] !== undefined) loaded.snapshot[name] = undefined;
     }
@@ -62,6 +68,7 @@ export class Journal {
     this.note(em);
     const all = [...unit.getIdentityMap()];
     const later = all.filter((entity) => !this.#earlier.has(entity));
+    all.forEach(forgetReload);
     for (const entity of all) this.#restore(em, entity);
     undoEarlier();
     for (const entity of later) if (this.#made.has(entity)) unit.unsetIdentity(entity);
@@ -79,4 +86,9 @@ export class Journal {
     const known = Object.entries(loaded.snapshot).filter(([, value]) => value !== undefined);
     entities.replace(entities.snapshotOf(em, entity) ?? {}, Object.fromEntries(known));
   }
+}
+
+function isComplete(em: EntityManager, entity: Data): boolean {
+  const { props } = entities.metaOf(em, entity);
+  return entities.isLoaded(em, entity) && props.every(({ name, embedded }) => embedded || entity[name] !== undefined);
 }

@@ -2,13 +2,14 @@
 /** Brings the entities from before a lock up to date, so that only the work which uses an outdated one fails. */
 import type { Session } from '../../drivers/session';
 import { HoldfastError } from '../../error';
-import type { RefreshOption, Renewal } from '../orm';
+import type { Holders, Horizon, RefreshOption, Renewal } from '../orm';
 import { countStatement, runningTally } from '../tally';
 import { ownersOf } from './borrow';
 import { findOutdated, loadAgain } from './collections';
 import * as entities from './entities';
 import { dropAll, isGone, rowIsGone } from './gone';
 import { groupsOf, type Group } from './groups';
+import { forgetReload, horizonsOf, prepareNote } from './reloads';
 import { flush } from './rollback';
 import { apply, findChanges, type Change } from './rows';
 import { TemporarySetting } from './settings';
@@ -22,6 +23,8 @@ const COUNTING = new TemporarySetting('onQuery', (own) => (sql, parameters) => {
   return own?.(sql, parameters) ?? sql;
 });
 
+const MANY_ENTITIES = 100;
+
 interface Rows {
   /** They lack the entities that are gone. */
   groups: Group[];
@@ -31,6 +34,8 @@ interface Rows {
 
 export class EntityRenewal implements Renewal {
   readonly #isNamed: (entity: Data) => boolean;
+  /** The entities for which `lastHorizon()` has answered. */
+  #reloaded = new Map<Data, Horizon>();
 
   constructor(
     private readonly em: EntityManager,
@@ -46,16 +51,38 @@ export class EntityRenewal implements Renewal {
 
   reloadAhead(): Promise<boolean> {
     return COUNTING.during(this.em.config, async () => {
-      const rows = await this.#renewRows();
+      const rows = await this.#renewRows(this.#earlier());
       return this.#renewRelations(rows, () => !entities.hasUnsavedChanges(this.em));
     });
   }
 
-  async finish(areCurrent: boolean): Promise<void> {
-    const rows = areCurrent ? undefined : await this.#renewRows();
+  hasManyObjects(): boolean {
+    return !this.options.lockOnly && [...this.em.getUnitOfWork().getIdentityMap()].length >= MANY_ENTITIES;
+  }
+
+  lastHorizon(): Horizon | undefined {
+    const unnamed = [...this.em.getUnitOfWork().getIdentityMap()].filter((entity) => !this.#isNamed(entity));
+    this.#reloaded = horizonsOf(this.em, unnamed);
+    return this.#reloaded.size > 0 ? this.#reloaded.values().reduce((a, b) => (a < b ? a : b)) : undefined;
+  }
+
+  async finish({ noneSince, horizon }: Holders): Promise<void> {
+    const rows = await this.#renewDueRows(noneSince);
+    // A new value may stem from this transaction's own SQL, which a rollback would undo.
+    const unchanged = rows.groups.flatMap(({ members }) => members.filter((entity) => !rows.changed.has(entity)));
+    const noteReload = horizon ? prepareNote(this.em, unchanged, horizon) : undefined;
     // The unsaved changes of collections must be in the rows with which they are compared.
-    if (!this.options.lockOnly || rows?.groups.some(hasLoadedCollection)) await flush(this.em);
-    if (rows) await this.#renewRelations(rows, () => true);
+    if (!this.options.lockOnly || rows.groups.some(hasLoadedCollection)) await flush(this.em);
+    await this.#renewRelations(rows, () => true);
+    noteReload?.();
+  }
+
+  /** An entity that is gone must also leave the collections of those that were not due. */
+  async #renewDueRows(noneSince: Holders['noneSince']): Promise<Rows> {
+    if (noneSince === undefined) return this.#renewRows(this.#earlier());
+    const due = noneSince === 'ahead' ? [] : this.#earlier().filter((entity) => !this.#reloaded.has(entity));
+    const rows = await this.#renewRows(due);
+    return rows.gone.length > 0 ? this.#renewRows(this.#earlier()) : rows;
   }
 
   #earlier(): Data[] {
@@ -65,9 +92,9 @@ export class EntityRenewal implements Renewal {
     return options.lockOnly ? loaded.filter(this.#isNamed) : loaded;
   }
 
-  async #renewRows(): Promise<Rows> {
+  async #renewRows(earlier: Data[]): Promise<Rows> {
     const { em } = this;
-    const earlier = this.#earlier();
+    earlier.forEach(forgetReload);
     const groups = groupsOf(em, earlier);
     let changes: Change[] = [];
     for (const group of groups) {

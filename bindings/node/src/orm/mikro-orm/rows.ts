@@ -46,7 +46,7 @@ function compare(em: EntityManager, { meta, fork }: Group, rows: Map<Data, Data>
   const snapshot = entities.snapshotOf(em, entity) as Data;
   const present = em.getComparator().prepareEntity(copy);
   // An insert leaves an empty value out of the snapshot. The program may also have set one that it has never loaded.
-  const isFilled = (key: string) => present[key] !== null && entity[key] === undefined && !isPartial(meta, entity);
+  const isFilled = (key: string) => present[key] !== null && entity[key] === undefined && !isPartial(em, entity);
   const keys = entities
     .differing(em, entity, present)
     .filter((key) => key in row && (key in snapshot || isFilled(key)));
@@ -64,10 +64,16 @@ function compare(em: EntityManager, { meta, fork }: Group, rows: Map<Data, Data>
 }
 
 /** An entity that lacks a value which each insert needs comes from a query that has chosen its fields. */
-function isPartial({ props }: Meta, entity: Data): boolean {
-  const isRequired = (each: Property) => !each.nullable && each.defaultRaw === undefined && each.persist !== false;
-  const isColumn = ({ kind, embedded, lazy, formula }: Property) => kind === 'scalar' && !(embedded || lazy || formula);
-  return props.some((each) => isColumn(each) && isRequired(each) && entity[each.name] === undefined);
+function isPartial(em: EntityManager, entity: Data): boolean {
+  const snapshot = entities.snapshotOf(em, entity) as Data;
+  const isMissing = ({ name }: Property) => entity[name] === undefined && !(name in snapshot);
+  return em.config.get('validateRequired') && entities.metaOf(em, entity).props.filter(isMissing).some(isRequired);
+}
+
+function isRequired(property: Property): boolean {
+  const { kind, embedded, lazy, formula, nullable, defaultRaw, generated, persist, hydrate, userDefined } = property;
+  const isLoadedColumn = kind === 'scalar' && !(embedded || lazy || formula) && persist !== false && hydrate !== false;
+  return isLoadedColumn && userDefined !== false && !(nullable || generated) && defaultRaw === undefined;
 }
 
 /** MikroORM would change or delete the former partner of a one-to-one relation, so only a first one is no conflict. */
@@ -101,7 +107,7 @@ function hasNewVersion({ versionProperty: name }: Meta, entity: Data, copy: Data
 export async function apply(em: EntityManager, { entity, copy, row, present, changed }: Change): Promise<void> {
   const meta = entities.metaOf(em, entity);
   const hasFormula = (key: string) =>
-    meta.properties[key]?.formula && (entity[key] !== undefined || !isPartial(meta, entity));
+    meta.properties[key]?.formula && (entity[key] !== undefined || !isPartial(em, entity));
   const isDue = (key: string) => changed.has(entities.rootOf(meta, key)) || hasFormula(key);
   const dueOf = (data: Data) => Object.fromEntries(Object.entries(data).filter(([key]) => isDue(key)));
   const due = meta.props.filter(({ name }) => changed.has(name));

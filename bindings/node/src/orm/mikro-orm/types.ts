@@ -15,6 +15,7 @@ export interface Settings {
 
 export interface Config {
   get(key: 'context'): (name: string) => EntityManager | undefined;
+  get(key: 'validateRequired'): boolean;
   get(key: 'resultCache'): { global?: unknown };
   get<Key extends keyof Settings>(key: Key): Settings[Key];
   set<Key extends keyof Settings>(key: Key, value: Settings[Key]): void;
@@ -100,7 +101,11 @@ export interface Property {
   orderBy?: unknown;
   nullable?: boolean;
   defaultRaw?: string;
+  generated?: unknown;
   persist?: boolean;
+  hydrate?: boolean;
+  /** It is false for a discriminator that the class does not declare. */
+  userDefined?: boolean;
   lazy?: boolean;
   formula?: unknown;
   getter?: boolean;

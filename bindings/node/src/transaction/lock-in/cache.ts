@@ -28,7 +28,7 @@ export class FreshCache {
     if (!orm) return work?.();
     const { refresh, lockOnly } = this.terms;
     const isReentry = this.#isReentry(); // the enclosing work still uses the objects that it has loaded
-    await (isReentry ? orm.renewal({ refresh, lockOnly: true }).finish(false) : this.reload.finish());
+    await (isReentry ? orm.renewal({ refresh, lockOnly: true }).finish({}) : this.reload.finish());
     if (lockOnly) return work?.();
     if (isReentry) await orm.flush();
     if (!work) return undefined;

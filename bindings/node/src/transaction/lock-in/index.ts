@@ -126,7 +126,8 @@ async function lock(session: Session, terms: Terms, reload: Reload): Promise<Hel
   try {
     if (hasLibraryEnded(session)) throw noTransaction();
     const take = () => (session.dialect === 'mysql' ? lockOnMysql(session, terms) : lockOnPostgresql(session, terms));
-    return await reload.around({ digests: terms.digests, limit: terms.limit, take, giveUp: (held) => held.giveUp() });
+    const { digests, limit } = terms;
+    return await reload.around({ digests, limit, showsAllHolders: true, take, giveUp: (held) => held.giveUp() });
   } catch (error) {
     if (!(error instanceof HoldfastError)) throw error;
     throw new HoldfastError(error.code, `cannot lock ${listNames(terms.names)}: ${error.message}`, {

@@ -14,6 +14,7 @@ import { run, tryToRun } from '../../sql/statements';
 /** `Handler_savepoint` rises at a savepoint once for each engine that has a part in the transaction. */
 const COUNTERS = "SHOW SESSION STATUS WHERE Variable_name IN ('Handler_savepoint', 'Questions')";
 const SAVEPOINT = 'SAVEPOINT holdfast_fresh';
+const ENDED = 'the transaction has ended before its first lock, as after a deadlock; roll back and start over';
 const MIXED =
   'another task has sent a statement while this call took the first lock of the transaction, which is rolled back ' +
   'for that; start over, and await the lock before other statements, or pass lockOnly';
@@ -34,7 +35,7 @@ export class FreshStart {
   /** Gives nothing unless the transaction has used no table for certain. The tally must be running. */
   static async set(session: Session, tally: Tally): Promise<FreshStart | undefined> {
     const before = await readCounters(session, tally);
-    if (!(await tryToRun(session, SAVEPOINT))) return undefined; // MariaDB refuses it after a read of an Aria table
+    await run(session, SAVEPOINT);
     const after = await readCounters(session, tally);
     const isFresh = after.savepoints === before.savepoints && after.others === before.others;
     return isFresh ? new FreshStart(session, tally, after.others) : undefined;
@@ -44,10 +45,10 @@ export class FreshStart {
   async goBack(prepare?: () => unknown): Promise<boolean> {
     if (!(await this.#isAlone())) return false;
     await prepare?.();
-    await run(this.session, `ROLLBACK TO ${SAVEPOINT}`);
-    if (await this.#isAlone()) return true;
+    const hasGoneBack = await tryToRun(this.session, `ROLLBACK TO ${SAVEPOINT}`);
+    if (hasGoneBack && (await this.#isAlone())) return true;
     await seal(this.session);
-    throw new HoldfastError('HF_RETRY', MIXED);
+    throw new HoldfastError('HF_RETRY', hasGoneBack ? MIXED : ENDED);
   }
 
   async #isAlone(): Promise<boolean> {

@@ -1,20 +1,24 @@
 // SPDX-License-Identifier: MIT
 /**
  * Brings an ORM's earlier objects up to date for one lock. On MySQL, a reload under the transaction's first lock would
- * open its snapshot. So that reload comes ahead of the lock, and stands if the names have had no holder since.
+ * open its snapshot. So that reload comes ahead of the lock, and stands if the names have had no holder since. On
+ * PostgreSQL, the reload of an earlier lock stands on the same condition.
  */
-import { hasLibraryEnded, type Session } from '../../drivers/session';
+import type { Session } from '../../drivers/session';
 import { monotonicNow } from '../../instant';
 import type { Limit } from '../../limit';
-import { refuseRefresh, type RefreshOption, type Renewal } from '../../orm/orm';
+import { refuseRefresh, type Holders, type RefreshOption, type Renewal } from '../../orm/orm';
 import { runningTally } from '../../orm/tally';
 import { FreshStart } from './fresh-start';
 import { hasHadNoRival, readUses, type Uses } from './uses';
+import { readHorizon, takeAndCompare } from './versions';
 
 /** A lock, a guard or a key. */
 export interface Step<T> {
   digests: readonly string[];
   limit: Limit;
+  /** It is false for a store's lock, whose holders need not have left a trace in the database. */
+  showsAllHolders?: boolean;
   take(): Promise<T>;
   /** Ends what a rollback would leave of the step. It never fails. */
   giveUp?(taken: T): unknown;
@@ -25,7 +29,7 @@ const begun = new WeakSet<object>();
 
 export class Reload {
   readonly #renewal?: Renewal;
-  #areCurrent = false;
+  #holders: Holders = {};
 
   constructor(
     private readonly session: Session,
@@ -35,21 +39,36 @@ export class Reload {
     this.#renewal = session.orm?.renewal(options);
   }
 
-  async around<T>(step: Step<T>): Promise<T> {
-    const { dialect, identity } = this.session;
-    const mayBeFirst = !begun.has(identity);
-    if (this.#renewal) begun.add(identity);
-    if (dialect !== 'mysql' || !mayBeFirst || !this.#renewal?.canReloadAhead?.()) return step.take();
-    const tally = { identity, statements: 0 };
-    return runningTally.run(tally, async () => {
-      const start = hasLibraryEnded(this.session) ? undefined : await FreshStart.set(this.session, tally);
-      return start ? this.#takeAfterReload(step, start, true) : step.take();
-    });
+  around<T>(step: Step<T>): Promise<T> {
+    if (!this.#renewal) return step.take();
+    if (this.session.dialect === 'mysql') return this.#takeOnMysql(step, this.#renewal);
+    return this.#takeOnPostgresql(step, this.#renewal);
   }
 
   /** Follows the step, and precedes the work. */
   async finish(): Promise<void> {
-    await this.#renewal?.finish(this.#areCurrent);
+    await this.#renewal?.finish(this.#holders);
+  }
+
+  async #takeOnPostgresql<T>({ digests, showsAllHolders, take }: Step<T>, renewal: Renewal): Promise<T> {
+    if (!showsAllHolders || !renewal.hasManyObjects?.()) return take();
+    const last = renewal.lastHorizon?.();
+    const [taken, hasSeenAll] = last ? await takeAndCompare(this.session, digests, last, take) : [await take(), false];
+    this.#holders = { noneSince: hasSeenAll ? 'horizon' : undefined, horizon: await readHorizon(this.session) };
+    return taken;
+  }
+
+  async #takeOnMysql<T>(step: Step<T>, renewal: Renewal): Promise<T> {
+    const { identity } = this.session;
+    const mayBeFirst = !begun.has(identity);
+    begun.add(identity);
+    if (!mayBeFirst || !renewal.canReloadAhead?.()) return step.take();
+    const tally = { identity, statements: 0 };
+    return runningTally.run(tally, async () => {
+      // A server may refuse the question, as MariaDB refuses savepoints after a read of an Aria table.
+      const start = await FreshStart.set(this.session, tally).catch(() => undefined);
+      return start ? this.#takeAfterReload(step, start, true) : step.take();
+    });
   }
 
   /** After a rival it repeats once, unless so little of the wait is left that the step might then fail. */
@@ -60,9 +79,9 @@ export class Reload {
     if (!uses) return taken;
     const giveUp = () => step.giveUp?.(taken);
     try {
-      this.#areCurrent = await hasHadNoRival(this.session, step.digests, uses);
+      if (await hasHadNoRival(this.session, step.digests, uses)) this.#holders = { noneSince: 'ahead' };
       const isEarly = monotonicNow() - began < wait / 2;
-      if (this.#areCurrent || !mayRepeat || !isEarly || !(await start.goBack(giveUp))) return taken;
+      if (this.#holders.noneSince || !mayRepeat || !isEarly || !(await start.goBack(giveUp))) return taken;
     } catch (error) {
       await giveUp();
       throw error;

@@ -461,6 +461,15 @@ for (const target of process.env.HF_QUICK ? targets.slice(0, 1) : targets) {
         assert.deepEqual(await row(id).then(({ balance, note }) => [balance, note]), [65, 'later']);
       });
 
+      test('an inserted entity gets a value that its insert has left out', async () => {
+        const [em, id] = [newRequest(), newName()];
+        const values = { balance: 1, untracked: 1, settings: { limits: [] }, address: { city: 'Oslo', zip: '1' } };
+        const wallet = em.create(Wallet, { id, ...values });
+        await em.flush();
+        await query(target, `UPDATE wallet SET note = 'paid' WHERE id = '${id}'`);
+        assert.equal(await call(em, () => wallet.note), 'paid');
+      });
+
       test('an unsaved change survives, unless a rival has changed that value', async () => {
         const { em, id, wallet, set } = await earlierWallet();
         wallet.settings.limits.push(5);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 /** The reload of MikroORM's earlier entities harms no program that is right without a lock. */
 import assert from 'node:assert/strict';
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { after, before, describe, test, type TestContext } from 'node:test';
 import { EntitySchema, LockMode, MikroORM, RequestContext, type Collection } from '@mikro-orm/core';
 import type { SqlEntityManager as Em } from '@mikro-orm/postgresql';
@@ -52,6 +53,8 @@ const TABLES = [
   'concert (id VARCHAR(64) PRIMARY KEY)',
 ];
 
+const inOtherTask = AsyncLocalStorage.snapshot();
+
 type Call = <T>(em: Em, name: string, work: (em: Em) => T | PromiseLike<T>, options?: RefreshOption) => Promise<T>;
 
 /** Each is the first step of its transaction. */
@@ -80,6 +83,12 @@ for (const target of targets) {
       const set = (sql: string) => query(target, `UPDATE buyer SET ${sql} WHERE id = '${id}'`);
       return { em, id, buyer: await em.findOneOrFail(Buyer, id), set };
     }
+
+    const WAITERS = target.isMysql
+      ? "information_schema.processlist WHERE db = DATABASE() AND info RLIKE '(INTO|FROM) holdfast_guard[s]' AND " +
+        "info NOT RLIKE 'CONCAT_W[S]'"
+      : "pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'";
+    const untilWaiting = () => until(async () => (await query(target, `SELECT 1 FROM ${WAITERS}`)).length > 0);
 
     before(async () => {
       for (const table of TABLES) await query(target, `CREATE TABLE ${table}`);
@@ -196,8 +205,7 @@ for (const target of targets) {
           await tx.insert(Concert, { id: concert });
           return lockIn(tx, id, () => buyer.credit);
         });
-        const waiting = "SELECT 1 FROM information_schema.processlist WHERE info RLIKE 'INTO holdfast_guard[s]'";
-        await until(async () => (await query(target, waiting)).length > 0);
+        await untilWaiting();
         await rival.query('COMMIT');
         assert.deepEqual([await credit, await newRequest().count(Concert, concert)], [70, 1]);
       });
@@ -295,6 +303,74 @@ for (const target of targets) {
         assert.deepEqual([buyer.credit, tx.getUnitOfWork().getPersistStack().has(concert)], [100, true]);
       });
       await refused(LOCKS.lockIn(em, id, never, { lockOnly: 1 as never }), 'HF_EINVALID', /lockOnly/);
+    });
+
+    /** Locks the first of many buyers, so that the entity manager has reloaded them all. */
+    async function beginBatch() {
+      const [em, ids] = [newRequest(), Array.from({ length: 120 }, newName)];
+      await em.insertMany(Buyer, ids.map((id) => ({ id, credit: 100, secret: 's', version: 1 })));
+      const buyers = await em.find(Buyer, ids);
+      await LOCKS.lockIn(em, newName(), () => {});
+      return { em, buyers };
+    }
+
+    const debit = ({ id }: Buyer) =>
+      LOCKS.lockIn(newRequest(), id, (tx) => tx.execute(`UPDATE buyer SET credit = credit - 1 WHERE id = '${id}'`));
+
+    describe('a batch of transaction locks', () => {
+      if (!target.isMysql) {
+        test('reads each row only a few times', async (t) => {
+          const { em, buyers } = await beginBatch();
+          const reads = watchReads(t);
+          for (const buyer of buyers.slice(0, 10)) await LOCKS.lockIn(em, buyer.id, () => buyer.credit--);
+          assert.ok(reads.rows <= 20, `it has read ${reads.rows} rows`);
+        });
+      }
+
+      test('shows a holder that has come since the last reload', async () => {
+        const { em, buyers: [buyer] } = await beginBatch();
+        for (const credit of [99, 98]) {
+          await debit(buyer);
+          assert.equal(await LOCKS.lockIn(em, buyer.id, () => buyer.credit), credit);
+          await LOCKS.lockIn(em, newName(), () => {});
+        }
+      });
+
+      for (const isNewName of [true, false]) {
+        test(`shows a holder for which it has waited (new name: ${isNewName})`, async () => {
+          const { em, buyers: [buyer] } = await beginBatch();
+          if (!isNewName) await LOCKS.lockIn(em, buyer.id, () => {}).then(() => LOCKS.lockIn(em, buyer.id, () => {}));
+          let credit: Promise<number> | undefined;
+          await LOCKS.lockIn(newRequest(), buyer.id, async (tx) => {
+            await tx.execute(`UPDATE buyer SET credit = 70 WHERE id = '${buyer.id}'`);
+            credit = inOtherTask(() => LOCKS.lockIn(em, buyer.id, () => buyer.credit));
+            await untilWaiting();
+          });
+          assert.equal(await credit, 70);
+        });
+      }
+
+      test("takes a deleted entity out of another's collection", async () => {
+        const { em, buyers: [buyer] } = await beginBatch();
+        const ticket = em.create(Ticket, { id: newName(), concert: '', buyer });
+        await em.flush().then(() => buyer.tickets.load());
+        await LOCKS.lockIn(em, newName(), () => (ticket.concert = 'moved'));
+        await newRequest().nativeDelete(Ticket, ticket.id);
+        assert.equal(await LOCKS.lockIn(em, newName(), () => buyer.tickets.length), 0);
+      });
+
+      test('repairs an entity whose flush was rolled back', async () => {
+        const { em, buyers: [buyer] } = await beginBatch();
+        buyer.credit--;
+        await assert.rejects(em.transactional((tx) => tx.flush().then(never)), /must not run/);
+        assert.equal(await LOCKS.lockIn(em, buyer.id, () => buyer.credit), 100);
+      });
+
+      test("does not spare a guard the reload, since a store's holder may leave no trace", async () => {
+        const { em, buyers: [buyer] } = await beginBatch();
+        await store.withLock(buyer.id, () => query(target, `UPDATE buyer SET credit = 70 WHERE id = '${buyer.id}'`));
+        assert.equal(await LOCKS.guard(em, buyer.id, () => buyer.credit), 70);
+      });
     });
 
     describe('with a schema for each tenant', () => {
