@@ -15,6 +15,7 @@ from async_databases import DEPOSIT, opened, run, through
 from databases import Bank, only
 from holdfast import _loss
 from holdfast._guards.transactions import waits
+from holdfast._plain import statements
 from support import PATIENCE, in_loop
 
 LIMIT = 0.1
@@ -52,6 +53,7 @@ def forget_locks(bank):
     """Before the first lock of a process, nothing hears Django's statements."""
     if bank.layer == "django":
         bank.db.execute_wrappers.clear()
+        vars(statements._this_thread).clear()
 
 
 @EACH

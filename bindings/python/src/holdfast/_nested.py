@@ -24,6 +24,8 @@ _OUTER_RUN_MS = 3000  # a job that has only started this process ends meanwhile
 
 def acquire(grant: Grant, wait_ms: int, lock_only: bool) -> None:
     """After an exception some claims may be held, so the caller must undo them."""
+    if _is_simple(grant):
+        return _claims.acquire(grant.claims[0], wait_ms)
     deadline = Deadline(wait_ms)
     for claim, lease_ms in _plain.take_kept(grant):
         _renew(claim, lease_ms)
@@ -38,6 +40,8 @@ def acquire(grant: Grant, wait_ms: int, lock_only: bool) -> None:
 
 
 async def acquire_async(grant: Grant, wait_ms: int, lock_only: bool) -> None:
+    if _is_simple(grant):
+        return await _claims.acquire_async(grant.claims[0], wait_ms)
     deadline = Deadline(wait_ms)
     for claim, lease_ms in _plain.take_kept(grant):
         await asyncio.to_thread(_renew, claim, lease_ms)
@@ -49,6 +53,10 @@ async def acquire_async(grant: Grant, wait_ms: int, lock_only: bool) -> None:
     if rest := _missing(grant):
         with _plain.Wait(grant, claim := _claims.as_one(rest), wait_ms, lock_only):
             await _claims.acquire_async(claim, min(wait_ms, deadline.left_ms()))
+
+
+def _is_simple(grant: Grant) -> bool:
+    return len(grant.targets) == 1 and grant.targets[0][1].kind != "reader" and not _plain.has_frameworks()
 
 
 def _renew(claim: Claim, lease_ms: int) -> None:

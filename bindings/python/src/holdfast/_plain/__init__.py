@@ -13,7 +13,7 @@ that transaction has ended. A lock under which nothing is written is released at
 """
 
 from .sections import has_open_writes, note_release, take_kept, watch
-from .statements import note_lock
+from .statements import has_frameworks, note_lock
 from .waits import Wait
 
-__all__ = ["Wait", "has_open_writes", "note_lock", "note_release", "take_kept", "watch"]
+__all__ = ["Wait", "has_frameworks", "has_open_writes", "note_lock", "note_release", "take_kept", "watch"]

@@ -9,7 +9,7 @@ from .._grants import Grant
 from .._native import Claim
 from . import keeping, transactions
 from .keeping import Keeping
-from .statements import holders, watch_frameworks
+from .statements import has_frameworks, holders, watch_frameworks
 from .transactions import Transaction
 
 _EXCLUSIVE = ("mutex", "writer")
@@ -60,8 +60,10 @@ def _take(kept: Keeping, grant: Grant, index: int) -> bool:
 
 
 def watch(grant: Grant, follows_writes: Callable[[int], bool]) -> None:
+    if grant.owner.plain_locks or not has_frameworks():
+        return
     indexes = [i for i, (_, spec) in enumerate(grant.targets) if spec.kind in _EXCLUSIVE and follows_writes(i)]
-    if not indexes or grant.owner.plain_locks or not watch_frameworks():
+    if not (indexes and watch_frameworks()):
         return
     section = _section_of(grant)
     section.changes = {each: each.changes() for each in transactions.of_this_context()}

@@ -2,6 +2,7 @@
 """Hears the statements of Django and SQLAlchemy, and tells their transactions which plain locks the caller holds."""
 
 import sys
+import threading
 from collections.abc import Callable
 from functools import cache, partial
 from typing import Any
@@ -15,6 +16,7 @@ from .keeping import Keeping
 from .transactions import Transaction
 
 holders: WeakSet[Caller] = WeakSet()  # of plain locks. While it is empty, no statement looks for its caller's
+_this_thread = threading.local()
 
 
 def note_statement(connection: Any, sql: object, parameters: object, kind: type[Kind]) -> None:
@@ -38,6 +40,10 @@ def _held() -> list[Keeping]:
     return [each for caller in registered() for each in getattr(caller, "plain_locks", ()) if each.is_held]
 
 
+def has_frameworks() -> bool:
+    return "sqlalchemy" in sys.modules or "django.db" in sys.modules
+
+
 def watch_frameworks() -> bool:
     """Return whether the program uses one."""
     if has_sqlalchemy := "sqlalchemy" in sys.modules:
@@ -47,6 +53,8 @@ def watch_frameworks() -> bool:
 
 def _watch_django() -> bool:
     """Watch this thread's connections, and all that are opened later."""
+    if hasattr(_this_thread, "is_watched"):
+        return True
     if "django.db" not in sys.modules or not has_django():
         return False
     from django.db import connections
@@ -55,6 +63,7 @@ def _watch_django() -> bool:
     for connection in connections.all(initialized_only=True):
         if _watch_connection(connection) and OfDjango.is_open(connection) and OfDjango.may_have_written(connection):
             note_lock(connection)
+    _this_thread.is_watched = True
     return True
 
 
