@@ -46,3 +46,12 @@ def test_each_part_of_the_guards_imports_only_from_those_below_it() -> None:
         if parts.index(part_of[imported]) < parts.index(part)
     ]
     assert upward == []
+
+
+def test_only_the_adapters_know_an_orm() -> None:
+    """The protocol reaches an ORM through the interface of drivers/database.py."""
+    guards = [module for module in FILES if module.startswith(f"{GUARDS}.") and module != f"{GUARDS}.adapters"]
+    for orm in "django", "sqlalchemy":
+        outside = [module for module in guards if not module.startswith(f"{GUARDS}.{orm}")]
+        imports = [(module, each) for module in outside for each in imports_of(FILES[module])]
+        assert [pair for pair in imports if pair[1].startswith((orm, f"{GUARDS}.{orm}"))] == []

@@ -16,7 +16,7 @@ import holdfast
 from async_databases import DEPOSIT, opened, run, through
 from databases import Bank, connect, only
 from holdfast import _caller
-from holdfast._guards.checks.old_reads import are_current
+from holdfast._guards.frameworks.old_reads import are_current
 from holdfast._guards.sql.statements import only_reads
 from support import PATIENCE, in_loop, until
 

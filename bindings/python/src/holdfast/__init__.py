@@ -120,10 +120,10 @@ from ._errors import (
 )
 from ._factory import Options
 from ._follow import LockState
-from ._guards.checks.escapes import allow_second_database
 from ._guards.doubt import is_in_doubt
-from ._guards.frameworks.sqlalchemy_events import setup_sqlalchemy
+from ._guards.frameworks.second_databases import allow_second_database
 from ._guards.schema import install_guards, install_guards_async, prune_guards, prune_guards_async
+from ._guards.sqlalchemy.events import setup_sqlalchemy
 from ._job import Job
 from ._lock import Lock
 from ._lock_in import lock_in, lock_in_async

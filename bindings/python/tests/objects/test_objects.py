@@ -202,10 +202,10 @@ def test_where_private_members_fail_a_collection_that_differs_is_refused(bank, d
         raise AttributeError
 
     if failure == "at the load":
-        monkeypatch.setattr("holdfast._guards.objects.filters._by_path", fail)
+        monkeypatch.setattr("holdfast._guards.sqlalchemy.objects.filters._by_path", fail)
     wallet = db.get(Wallet, 1, options=[selectinload(Wallet.lines)])
     if failure == "at the lock":
-        monkeypatch.setattr("holdfast._guards.objects.filters._option", fail)
+        monkeypatch.setattr("holdfast._guards.sqlalchemy.objects.filters._option", fail)
     bank.outside(DEBIT)
     holdfast.lock_in(db, name)
     assert wallet.balance == 70 and len(wallet.lines) == 2

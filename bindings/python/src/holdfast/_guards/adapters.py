@@ -7,11 +7,11 @@ from contextlib import AbstractContextManager, asynccontextmanager
 from typing import Any
 
 from .._errors import Unsupported
-from .checks.versions import check_libraries
+from .django.database import Django
 from .drivers.database import Database
 from .drivers.lookup import async_driver_class, class_names, driver_class
-from .frameworks.django import Django
-from .frameworks.sqlalchemy import SQLAlchemyConnection, SQLAlchemySession
+from .drivers.versions import check_libraries
+from .sqlalchemy.database import SQLAlchemyConnection, SQLAlchemySession
 from .support.blocking import awaiting
 
 Call = Callable[..., Awaitable[Any]]  # takes a method of the adapter, and its arguments

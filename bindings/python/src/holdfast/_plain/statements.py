@@ -9,9 +9,11 @@ from typing import Any
 from weakref import WeakSet
 
 from .._caller import Caller, registered
-from .._guards.frameworks import sqlalchemy_events
-from .._guards.frameworks.open_transactions import Kind, OfDjango, OfSQLAlchemy, has_django
+from .._guards.django.open_transactions import OfDjango, has_django
+from .._guards.frameworks.open_transactions import Kind
 from .._guards.sql.statements import may_block
+from .._guards.sqlalchemy import events
+from .._guards.sqlalchemy.open_transactions import OfSQLAlchemy
 from .keeping import Keeping
 from .transactions import Transaction
 
@@ -47,7 +49,7 @@ def has_frameworks() -> bool:
 def watch_frameworks() -> bool:
     """Return whether the program uses one."""
     if has_sqlalchemy := "sqlalchemy" in sys.modules:
-        sqlalchemy_events.listen_to_engines()
+        events.listen_to_engines()
     return _watch_django() or has_sqlalchemy
 
 
@@ -89,4 +91,4 @@ def _around_statement(
     return execute(sql, parameters, many, context)
 
 
-sqlalchemy_events.observers.append(partial(note_statement, kind=OfSQLAlchemy))
+events.observers.append(partial(note_statement, kind=OfSQLAlchemy))

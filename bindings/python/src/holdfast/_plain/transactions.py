@@ -10,7 +10,7 @@ from weakref import WeakKeyDictionary, WeakSet, ref
 from .. import _claims
 from .._caller import Caller, has_ended, runner
 from .._errors import Error, LockLost, TransactionError
-from .._guards.checks.old_reads import Read
+from .._guards.frameworks.old_reads import Read
 from .._guards.frameworks.open_transactions import Kind
 from .._guards.sql.statements import is_query, is_write, may_block
 from .._native import Claim

@@ -11,8 +11,8 @@ from .. import _deadlock, _loss
 from .._caller import current_job
 from .._errors import Busy, BusyDeadlock, WaitBroken
 from .._grants import Grant
-from .._guards.frameworks.open_transactions import has_unheard_transaction
-from .._guards.state.history import SET_UP
+from .._guards.sqlalchemy.history import SET_UP
+from .._guards.sqlalchemy.open_transactions import has_unheard_transaction
 from .._guards.transactions import waits
 from .._native import Claim
 from .._options import FOREVER, decode_name, now_ms

@@ -5,8 +5,8 @@ from django.db.models.signals import post_migrate
 
 import holdfast
 
-from .._guards.checks.query_caches import configure_cachalot
-from .._guards.frameworks import django_hooks
+from .._guards.django import hooks
+from .._guards.django.query_caches import configure_cachalot
 from . import _settings
 from ._skipped_rules import warn_of_skipped_rules
 
@@ -18,7 +18,7 @@ class HoldfastConfig(AppConfig):
     def __init__(self, app_name: str, app_module: object) -> None:
         super().__init__(app_name, app_module)
         configure_cachalot()  # before any ready(), in whichever order the applications are listed
-        django_hooks.listen()
+        hooks.listen()
 
     def ready(self) -> None:
         _settings.configure_store()

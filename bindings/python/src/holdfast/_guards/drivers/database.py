@@ -279,6 +279,11 @@ class Database(ABC):
         """Yield the sessions of SQLAlchemy that use the transaction."""
         return iter(())
 
+    @staticmethod
+    def sessions_of(connection: Any) -> Iterator[Any]:
+        """Like sessions(), for any connection of the same framework."""
+        return iter(())
+
     def has_changes(self) -> bool:
         """Return whether a session has changes that are not flushed."""
         return False

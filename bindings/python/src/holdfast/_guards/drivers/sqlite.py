@@ -11,6 +11,8 @@ from .database import Row
 from .driver import Driver
 from .driver_state import DriverState
 
+lock_observers: list[Callable[[object], None]] = []  # each gets a connection that has taken a transaction lock
+
 
 class SQLiteState(DriverState):
     """The transaction is a savepoint. Its release commits, and fails if the block has begun another transaction."""

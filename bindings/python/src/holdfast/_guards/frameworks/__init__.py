@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: MIT
-"""The adapters for Django and SQLAlchemy."""
+"""What the adapters for Django and SQLAlchemy share."""

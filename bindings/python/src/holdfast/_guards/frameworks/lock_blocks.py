@@ -4,12 +4,11 @@
 Both begin the next transaction without a sign. Reads may follow a commit, because it expires the loaded objects.
 """
 
-from collections.abc import Iterable
 from typing import Any, NoReturn
 from weakref import WeakValueDictionary
 
 from ..._errors import TransactionError
-from ..checks.unflushed import sessions_of
+from ..drivers.database import Database
 from ..refusals import refuse_inner_commit
 from ..sql.statements import COMMITS, is_write, start_of
 from ..state.ended_early import refuse_lost
@@ -20,10 +19,11 @@ _open: WeakValueDictionary[int, LockBlock] = WeakValueDictionary()
 
 
 class LockBlock:
-    def __init__(self, joins: Joins, entry: Entry, sessions: Iterable[Any]) -> None:
+    def __init__(self, joins: Joins, entry: Entry, database: Database) -> None:
         self._connection: Any = joins.connection()
         self._latest = self._connection  # that of the last statement
-        self._permission, self._entry, self._sessions = joins.permission, entry, list(sessions)
+        self._permission, self._entry, self._sessions = joins.permission, entry, list(database.sessions())
+        self._sessions_of = database.sessions_of
         _open[id(self)] = self
 
     def close(self, has_succeeded: bool) -> None:
@@ -65,7 +65,7 @@ class LockBlock:
         if connection is self._connection:
             return True
         is_same_database = self._sessions and getattr(connection, "engine", None) is self._connection.engine
-        return bool(is_same_database) and any(session in self._sessions for session in sessions_of(connection))
+        return bool(is_same_database) and any(session in self._sessions for session in self._sessions_of(connection))
 
 
 def check_statement(connection: object, sql: object) -> None:

@@ -6,7 +6,6 @@ the error and goes on would commit without its earlier writes, among them jobs t
 """
 
 import re
-import sys
 from collections.abc import Callable
 from functools import partial
 from typing import Any, NoReturn
@@ -61,34 +60,3 @@ def refuse_mysql_commit(connection: Any) -> None:
         begin=partial(start_over, connection.begin),
         query=partial(query, connection.query),
     )
-
-
-def refuse_sqlalchemy_commit(connection: Any) -> None:
-    """SQLAlchemy sends no rollback after a commit that has failed."""
-    from sqlalchemy import event
-
-    def commit(connection: Any) -> None:
-        if connection.get_transaction() is transaction:
-            connection.dialect.do_rollback(connection.connection)
-            refuse_lost()
-
-    if transaction := connection.get_transaction():
-        event.listen(connection, "commit", commit)
-
-
-def refuse_silent_rollback(connection: Any) -> None:
-    """Django's outermost atomic() would roll back and end normally."""
-    own = vars(connection)
-    if "_rollback" in own:
-        return
-
-    def rollback() -> None:
-        del own["_rollback"]
-        is_silent = sys.exc_info()[1] is None
-        try:
-            connection._rollback()
-        finally:  # atomic() would also hide a broken connection
-            if is_silent:
-                refuse_lost()
-
-    own["_rollback"] = rollback

@@ -12,6 +12,7 @@ from ..._options import decode_name
 from .. import take_over
 from ..drivers.driver_state import DriverState
 from ..drivers.mysql import MySQLState
+from ..drivers.sqlite import lock_observers
 from ..drivers.watches import CommitWatch, Watch
 from ..frameworks.lock_blocks import LockBlock
 from ..refusals import (
@@ -33,7 +34,6 @@ from ..refusals import (
 )
 from ..sql.mysql_tags import AFTER_WORK, BEFORE_COMMIT, NO_PROOF, begin_work, new_tag
 from ..sql.statements import statement
-from ..state import bypass
 from ..state.permission import Entry, Line, Permission
 from . import ahead, holders
 from .outcomes import count_refusal
@@ -85,7 +85,7 @@ class Locking:
             self._commit_watch = CommitWatch(database.driver().connection)
             self._commit_watch.open_block()
         elif for_block and self._entry and not self._is_bare and (joins := database.joins()):
-            self._block = LockBlock(joins, self._entry, database.sessions())
+            self._block = LockBlock(joins, self._entry, database)
 
     @property
     def may_send_at_end(self) -> bool:
@@ -251,7 +251,8 @@ class Locking:
         driver = await flow.call(database.driver)
         if not driver.can_commit():
             refuse_autocommit()
-        bypass.note_sqlite_lock(driver.connection)
+        for observe in lock_observers:
+            observe(driver.connection)
 
     async def _may_start_over(self, error: Exception) -> bool:
         """A transaction that this call has begun has no work to lose."""

@@ -9,18 +9,18 @@ from typing import Any, NoReturn
 from ..._errors import TransactionError, Unsupported
 from ..._guarded import guarded
 from ..._native import steady_ns
-from ..checks import escapes, query_caches, replica_reads, saves, tenants
-from ..checks.replica_objects import check_origin
 from ..drivers.attempt import attempt
 from ..drivers.database import Database, Row, first_row, undoing
 from ..drivers.driver import Driver
 from ..drivers.lookup import driver_class
+from ..frameworks import permission_hooks
 from ..refusals import forbids_savepoints, is_conflict, refuse_early_end
-from ..state.ended_early import refuse_lost, refuse_silent_rollback
+from ..state.ended_early import refuse_lost
 from ..state.joins import Joins
 from ..state.permission import Line, Permission
 from ..support.blocking import complete
-from . import django_hooks, permission_hooks
+from . import escapes, hooks, permissions, query_caches, replica_reads, saves, tenants
+from .replica_objects import check_origin
 
 _ENDS = ("commit", "rollback", "close")
 _SAVEPOINT_ENDS = ("savepoint_commit", "savepoint_rollback")
@@ -31,7 +31,7 @@ def _end_if_over(joins: Joins, _journal: object) -> None:
     """Inside atomic(), commit() and rollback() raise and end nothing."""
     connection: Any = joins.connection()
     if len(connection.atomic_blocks) < joins.depth or connection.closed_in_transaction:
-        permission_hooks.leave_in_django(connection, commits=False)  # after an interruption or a close
+        permissions.leave(connection, commits=False)  # after an interruption or a close
         complete(joins.end(awaited=False))
 
 
@@ -43,7 +43,7 @@ def _prove(joins: Joins, name: str) -> None:
             Django(connection).driver().refuse_if_failed()
         for check in joins.before_commit:
             check()
-        permission_hooks.leave_in_django(connection, commits=True)
+        permissions.leave(connection, commits=True)
     except BaseException:
         with suppress(Exception):  # the connection may be broken, or the transaction is a test's
             connection.rollback()
@@ -57,7 +57,7 @@ def _end_after(joins: Joins, journal: list[object], name: str, method: Callable[
     if is_end and name in _COMMITS:
         _prove(joins, name)
     elif is_end:
-        permission_hooks.leave_in_django(connection, commits=False)
+        permissions.leave(connection, commits=False)
     outcome = method()
     _end_if_over(joins, journal)
     if is_end and name in _ENDS:
@@ -82,7 +82,7 @@ class Django(Database):
         self.dialect = connection.vendor
 
     def listen(self) -> None:
-        django_hooks.listen()
+        hooks.listen()
 
     def driver(self) -> Driver:
         self._connection.ensure_connection()
@@ -116,7 +116,7 @@ class Django(Database):
         """Django will roll back by itself. That may end normally unless a job has reported success before."""
         blocks = self._connection.atomic_blocks
         if blocks and hasattr(blocks[0], "_holdfast_has_jobs"):
-            refuse_silent_rollback(self._connection)
+            permissions.refuse_silent_rollback(self._connection)
 
     def end_block(self) -> None:
         self._block_driver.end_block()
@@ -242,7 +242,7 @@ class Django(Database):
                     self.refresh([instance])
 
     def watch_escapes(self) -> Callable[[], None]:
-        return super().watch_escapes() if self.lock_only else escapes.watch_aliases(self._connection)
+        return super().watch_escapes() if self.lock_only else escapes.watch(self._connection)
 
     def check_saves(self) -> Callable[[], None]:
         return super().check_saves() if self.lock_only else saves.watch(self._connection)
@@ -260,13 +260,13 @@ class Django(Database):
             raise TransactionError(f"{call} needs an open transaction; call it inside atomic(){in_test}")
 
     def note_rollback(self) -> None:
-        permission_hooks.lose_in_django(self._connection)
+        permissions.lose(self._connection)
         self.refuse_commit()
 
     def note_undo(self) -> None:
         self._connection.needs_rollback = True
         if self._connection.in_atomic_block and self._connection.commit_on_exit:
-            refuse_silent_rollback(self._connection)
+            permissions.refuse_silent_rollback(self._connection)
         else:
             self._block_driver.note_rollback()
 
@@ -275,13 +275,13 @@ class Django(Database):
         if not joins.permission:
             joins.permission = Permission(self.dialect)
             if self.dialect == "mysql":
-                lose = permission_hooks.lose_in_django
+                lose = permissions.lose
                 joins.at_end.append(permission_hooks.watch_raw(self._connection, joins.permission, self.driver(), lose))
-        permission_hooks.watch_django(self._connection)
+        permissions.watch(self._connection)
         return joins.permission
 
     def line(self) -> Line:
-        return permission_hooks.django_line(self._connection)
+        return permissions.line_of(self._connection)
 
     def execute_quietly(self, sql: str) -> Row | None:
         with self._connection.wrap_database_errors:

@@ -6,8 +6,8 @@ import threading
 from collections.abc import Callable
 from typing import Any
 
-from ..state import bypass, history
-from . import lock_blocks
+from ..frameworks import lock_blocks
+from . import bypass, history
 
 observers: list[Callable[[Any, str, object], None]] = []  # each gets a connection, its statement and the parameters
 
@@ -30,7 +30,7 @@ def setup_sqlalchemy() -> None:
 def listen() -> None:
     listen_to_engines()
     if "sqlalchemy.orm" in sys.modules:
-        from .. import objects  # noqa: F401
+        from . import objects  # noqa: F401
 
 
 def listen_to_engines() -> None:

@@ -13,8 +13,8 @@ from sqlalchemy.orm import selectinload
 from sqlalchemy.orm.attributes import set_committed_value
 from sqlalchemy.orm.interfaces import MANYTOONE
 
-from ..._errors import TransactionError
-from ..state.history import SET_UP
+from ...._errors import TransactionError
+from ..history import SET_UP
 from . import conflicts, filters, origins, outdated, replaced, values
 from .conflicts import Differences, batches
 from .outdated import OutdatedObject, refuse

@@ -9,6 +9,7 @@ from contextlib import suppress
 from typing import Any
 from weakref import WeakValueDictionary
 
+from ..drivers.sqlite import lock_observers
 from ..refusals import is_aborted
 from ..sql.statements import HAS_ONLY_READ, only_reads
 
@@ -73,10 +74,13 @@ def note_begin(connection: Any) -> None:
                 note_start(connection)
 
 
-def note_sqlite_lock(driver: object) -> None:
+def _note_sqlite_lock(driver: object) -> None:
     """A lock changes no row."""
     if (connection := _sqlite_users.get(id(driver))) and vars(connection).get(_START):
         setattr(connection, _START, (driver, None))
+
+
+lock_observers.append(_note_sqlite_lock)
 
 
 def _is_countable(connection: Any) -> bool:

@@ -9,8 +9,8 @@ from weakref import WeakKeyDictionary, WeakSet
 from sqlalchemy import inspect, types
 from sqlalchemy.orm.attributes import set_committed_value
 
-from ..._errors import TransactionError
-from ..support.values import CONSTANTS, are_equal, copy_of
+from ...._errors import TransactionError
+from ...support.values import CONSTANTS, are_equal, copy_of
 from . import filters, outdated, reloads, replaced
 
 UNKNOWN = object()

@@ -7,7 +7,7 @@ from typing import Any, NoReturn
 from sqlalchemy.orm import attributes
 from sqlalchemy.orm.exc import StaleDataError
 
-from ... import _errors
+from .... import _errors
 
 DELETED = "has lost its row, which was deleted after the object was loaded; to check for that, call session.get()"
 NEW_VERSION = "has a new version; if the work checks that object only after the lock, pass it as refresh=[...]"

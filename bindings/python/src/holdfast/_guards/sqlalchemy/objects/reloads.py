@@ -4,7 +4,7 @@
 from typing import Any
 from weakref import WeakKeyDictionary
 
-from ..._options import now_ms
+from ...._options import now_ms
 
 _OBJECTS_MIN = 100  # fewer cost less than the question
 _AGE_MAX_MS = 3_600_000  # far below the age at which a holder's row is pruned

@@ -10,25 +10,23 @@ from typing import Any
 
 from ..._errors import OutdatedObject, TransactionError
 from ..._guarded import guarded
-from ..checks import escapes, session_routing
-from ..checks.unflushed import covering_sessions, sessions_of, sessions_with_objects
-from ..checks.versions import check_sqlalchemy
 from ..drivers.async_driver import AsyncDriver
 from ..drivers.attempt import attempt
 from ..drivers.database import Database, Row, first_row, undoing
 from ..drivers.driver import Driver
 from ..drivers.driver_state import LATE_STATEMENTS_MAX, DriverState
 from ..drivers.lookup import async_driver_class, driver_class
+from ..frameworks import permission_hooks
 from ..refusals import forbids_savepoints, is_aborted, is_conflict, refuse_early_end, refuse_other_task, refusing_failed
-from ..state import bypass, history
-from ..state.ended_early import refuse_sqlalchemy_commit
 from ..state.joins import Joins, replacing_ends
 from ..state.permission import Line, Permission
 from ..support.blocking import complete
 from ..support.replacing import Around, replacing
-from . import permission_hooks, sqlalchemy_events
-from .sqlalchemy_binds import commit_last
-from .sqlalchemy_hooks import checking_connection_hooks, run_session_hooks, skipping_session_hooks
+from . import bypass, escapes, events, history, permissions, session_routing
+from .binds import commit_last
+from .commit_hooks import checking_connection_hooks, run_session_hooks, skipping_session_hooks
+from .unflushed import covering_sessions, sessions_of, sessions_with_objects
+from .versions import check_sqlalchemy
 
 # The events commit and rollback come before the statement, so these methods of a Connection are replaced.
 _ENDS = ("_commit_impl", "_rollback_impl")
@@ -69,11 +67,11 @@ def _prove(joins: Joins, name: str) -> None:
             SQLAlchemyConnection(connection).refuse_if_failed()
         for check in joins.before_commit:
             check()
-        permission_hooks.leave_in_sqlalchemy(connection, commits=True)
+        permissions.leave(connection, commits=True)
     except BaseException:
         with suppress(Exception):  # the connection may be broken
             if name in _ENDS:
-                permission_hooks.leave_in_sqlalchemy(connection, commits=False)  # after an interruption
+                permissions.leave(connection, commits=False)  # after an interruption
                 connection.dialect.do_rollback(connection.connection)
             else:
                 connection.invalidate()
@@ -82,7 +80,7 @@ def _prove(joins: Joins, name: str) -> None:
 
 def _leave_before(joins: Joins, name: str, method: Callable[[], object]) -> object:
     if name.startswith("_rollback"):
-        permission_hooks.leave_in_sqlalchemy(joins.connection(), commits=False)
+        permissions.leave(joins.connection(), commits=False)
     else:
         _prove(joins, name)
     outcome = method()
@@ -91,7 +89,7 @@ def _leave_before(joins: Joins, name: str, method: Callable[[], object]) -> obje
 
 
 def _end_now(joins: Joins, _journal: object) -> None:
-    permission_hooks.leave_in_sqlalchemy(joins.connection(), commits=False)  # after an interruption
+    permissions.leave(joins.connection(), commits=False)  # after an interruption
     complete(_end(joins, awaited=False))
 
 
@@ -222,7 +220,7 @@ def _has_only_read(session: Any) -> bool:
 
 
 def _objects() -> Any:
-    from .. import objects
+    from . import objects
 
     return objects
 
@@ -245,7 +243,7 @@ class SQLAlchemyConnection(Database):
         self.placeholder = "?" if self.dialect == "sqlite" else None if "numeric" in dialect.paramstyle else "%s"
 
     def listen(self) -> None:
-        sqlalchemy_events.listen()
+        events.listen()
 
     def _bind(self) -> Any:
         return self._source
@@ -373,7 +371,7 @@ class SQLAlchemyConnection(Database):
         self._block_connection._holdfast_jobs_in = id(self._block_connection.get_transaction())
 
     def refuse_commit(self) -> None:
-        refuse_sqlalchemy_commit(self._block_connection)
+        permissions.refuse_commit(self._block_connection)
 
     def execute(self, sql: str, parameters: Row = ()) -> Row | None:
         result = self._connection().exec_driver_sql(sql, tuple(parameters))
@@ -406,7 +404,7 @@ class SQLAlchemyConnection(Database):
         except Exception as error:
             has_jobs = vars(connection).get("_holdfast_jobs_in") == id(connection.get_transaction())
             if self.dialect == "mysql" and is_conflict(error) and has_jobs:
-                refuse_sqlalchemy_commit(connection)
+                permissions.refuse_commit(connection)
             raise
 
     def driver_row(self) -> Callable[[str], Row | None]:
@@ -427,6 +425,10 @@ class SQLAlchemyConnection(Database):
 
     def sessions(self) -> Iterator[Any]:
         return sessions_of(self._source)
+
+    @staticmethod
+    def sessions_of(connection: Any) -> Iterator[Any]:
+        return sessions_of(connection)
 
     def refresh(self, objects: Sequence[object], is_replay: bool = False) -> None:
         """The connection may be that of a session. Its new objects may be incomplete, so nothing is flushed."""
@@ -474,24 +476,24 @@ class SQLAlchemyConnection(Database):
         self._source.get_transaction().close()
 
     def note_rollback(self) -> None:
-        permission_hooks.lose_in_sqlalchemy(self._connection())
+        permissions.lose(self._connection())
 
     def open_permission(self, awaited: bool) -> Permission:
         connection = self._connection()
         joins = self.watch_end(awaited)
         if not joins.permission:
-            permission_hooks.watch_sqlalchemy(connection)
+            permissions.watch(connection)
             if self.dialect == "mysql" and not self.is_async:  # SQLAlchemy closes a dropped async connection itself
-                joins.at_end.append(permission_hooks.close_if_dropped(connection))
+                joins.at_end.append(permissions.close_if_dropped(connection))
             joins.permission = Permission(self.dialect)
             if self.dialect == "mysql":
-                driver, lose = self.driver(), permission_hooks.lose_in_sqlalchemy
+                driver, lose = self.driver(), permissions.lose
                 stop = permission_hooks.watch_raw(connection, joins.permission, driver, lose, self.is_async)
                 joins.at_end.append(stop)
         return joins.permission
 
     def line(self) -> Line:
-        return permission_hooks.sqlalchemy_line(self._connection())
+        return permissions.line_of(self._connection())
 
     def refuse_if_failed(self) -> None:
         if self._is_asyncpg:
@@ -557,7 +559,7 @@ class SQLAlchemySession(SQLAlchemyConnection):
         return skipping_session_hooks(self._source) if self._has_run_hooks else nullcontext()
 
     def watch_escapes(self) -> Callable[[], None]:
-        return super().watch_escapes() if self.lock_only else escapes.watch_binds(self._source, self._connected.engine)
+        return super().watch_escapes() if self.lock_only else escapes.watch(self._source, self._connected.engine)
 
     def commit_last(self, name: str) -> None:
         if (transaction := self._source.get_transaction()) and self._source.is_active:  # or the block's end raises

@@ -14,8 +14,8 @@ from typing import Any
 from weakref import WeakSet
 
 from ..._native import steady_ns
-from ..checks import loaded_fields, own_writes, saves
-from ..checks.loaded_fields import NOTE, kept_row
+from . import loaded_fields, own_writes, saves
+from .loaded_fields import NOTE, kept_row
 
 Method = Callable[..., Any]
 

@@ -5,8 +5,8 @@ from collections.abc import Callable, Collection
 from typing import Any
 from weakref import WeakKeyDictionary
 
-from ..._errors import OutdatedObject
-from ..support.values import CONSTANTS, are_equal, copy_of
+from ...._errors import OutdatedObject
+from ...support.values import CONSTANTS, are_equal, copy_of
 from . import filters
 
 _Watch = tuple[Any, str, Collection[str], Callable[[], bool]]  # state, attribute, what an edit marks, and its test

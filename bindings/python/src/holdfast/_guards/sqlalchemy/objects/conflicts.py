@@ -10,7 +10,7 @@ from typing import Any
 from sqlalchemy import cast, literal, select, types
 from sqlalchemy.orm.interfaces import MANYTOONE
 
-from ..support.values import are_equal
+from ...support.values import are_equal
 from . import filters, origins, outdated, values
 from .origins import connection_of
 from .outdated import refuse, version_name
