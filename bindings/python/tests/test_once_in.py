@@ -385,7 +385,7 @@ def second(bank, monkeypatch):
     with closing(Bank("sqlite3-core", "second.db")) as second:
         second.outside("CREATE TABLE account AS SELECT 1 AS id, 0 AS balance")
         bank.db.bind_mapper(Row, second.engine)
-        monkeypatch.setattr(second_databases, "allowed", {second.engine.url})
+        monkeypatch.setattr(second_databases, "_allowed", {second.engine.url})
         yield second
 
 
@@ -432,7 +432,7 @@ def test_the_mark_commits_after_a_second_bind(bank, second, name, caplog, form):
 @only("sqlite3-session")
 @pytest.mark.parametrize("bind", ["engine", "db"])
 def test_a_second_bind_is_refused(bank, second, name, bind):
-    second_databases.allowed.clear()
+    second_databases._allowed.clear()
     second.run("SELECT 1")
     bank.db.bind_mapper(Row, getattr(second, bind))
     with pytest.raises(holdfast.TransactionError, match="another bind"), holdfast.once_in(bank.db, name):

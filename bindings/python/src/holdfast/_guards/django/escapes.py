@@ -5,7 +5,7 @@ import functools
 from collections.abc import Callable
 from typing import Any
 
-from ..frameworks.second_databases import Stop, allowed, refuse
+from ..frameworks.second_databases import Stop, is_allowed, refuse
 from ..sql.statements import is_write
 from .aliases import Aliases
 
@@ -38,6 +38,6 @@ def _watch_alias(connection: Any, **_: object) -> None:
 
 def _check_alias(execute: Callable[..., object], sql: object, parameters: object, many: bool, context: Any) -> object:
     guarded, alias = _guarded_aliases.current(), context["connection"].alias
-    if guarded and alias not in guarded and alias not in allowed and is_write(sql):
+    if guarded and alias not in guarded and not is_allowed(alias) and is_write(sql):
         refuse(f"the alias {guarded[-1]!r}", f"the alias {alias!r}", repr(alias))
     return execute(sql, parameters, many, context)

@@ -10,7 +10,7 @@ from ..drivers.lookup import class_names
 Stop = Callable[[], None]
 
 
-allowed: set[object] = set()  # aliases, and the URLs of engines
+_allowed: set[object] = set()  # aliases, and the URLs of engines
 
 
 def allow_second_database(database: Any) -> None:
@@ -23,11 +23,15 @@ def allow_second_database(database: Any) -> None:
     A session commits that bind before the bind that has the job's mark.
     """
     if isinstance(database, str):
-        allowed.add(database)
+        _allowed.add(database)
     elif {"sqlalchemy.Engine", "sqlalchemy.AsyncEngine"}.intersection(class_names(database.__class__)):
-        allowed.add(database.url)
+        _allowed.add(database.url)
     else:
         raise TypeError(f"pass an alias of Django or an engine of SQLAlchemy, not {type(database).__name__}")
+
+
+def is_allowed(database: object) -> bool:
+    return database in _allowed
 
 
 def refuse(guarded: str, other: str, argument: str) -> NoReturn:

@@ -5,7 +5,7 @@ import functools
 from collections.abc import Callable
 from typing import Any
 
-from ..frameworks.second_databases import Stop, allowed, refuse
+from ..frameworks.second_databases import Stop, is_allowed, refuse
 from ..sql.statements import is_write
 from ..state.joins import Joins
 from . import session_routing
@@ -42,7 +42,7 @@ def _watch_bind(session: object, _transaction: object, connection: Any) -> None:
 
 def _check_bind(connection: Any, _cursor: object, sql: str, *_: object) -> None:
     guarded, engine = getattr(connection, _GUARDED, None), connection.engine
-    if guarded and engine not in guarded and engine.url not in allowed and is_write(sql) and not _has_lock(connection):
+    if guarded and engine not in guarded and not is_allowed(engine.url) and is_write(sql) and not _has_lock(connection):
         refuse(f"the database {guarded[-1].url.database!r}", f"another bind, to {engine.url.database!r}", "engine")
 
 
