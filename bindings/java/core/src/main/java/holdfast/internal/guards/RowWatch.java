@@ -2,6 +2,7 @@
 package holdfast.internal.guards;
 
 import holdfast.HoldfastException;
+import holdfast.internal.base.Utf8;
 import holdfast.internal.jdbc.Database;
 import holdfast.internal.jdbc.Savepoint;
 import holdfast.internal.jdbc.SqlErrors;
@@ -84,10 +85,13 @@ public final class RowWatch {
         return new Row(Long.parseLong(parts[0]), parts[1]);
     }
 
-    /** A digest needs no escaping. */
+    /** PostgreSQL gets the query with its savepoint, and so without parameters. A digest needs no escaping. */
     private String select(Database source, String value, String clause) {
         String name = LockedRows.digestOf(stamp);
-        return source.ask("SELECT " + value + " FROM holdfast_guards WHERE name = '" + name + "'" + clause);
+        String query = "SELECT " + value + " FROM holdfast_guards WHERE name = ";
+        if (source.isMysql)
+            return source.query(query + "?" + clause, row -> row.getString(1), (Object) Utf8.encode(name));
+        return source.ask(query + "'" + name + "'" + clause);
     }
 
     private static void requireUnchanged(boolean isUnchanged) {
