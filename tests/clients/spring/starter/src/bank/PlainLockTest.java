@@ -24,7 +24,9 @@ import java.sql.Connection;
 import java.sql.PreparedStatement;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CyclicBarrier;
 import java.util.concurrent.Future;
+import java.util.stream.Stream;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -257,6 +259,78 @@ class PlainLockTest extends Habits {
         }
         rival.close();
         for (Future<?> each : unlimited) each.get();
+    }
+
+    @Test
+    @Tag("slow")
+    void aLoopOfTriesEndsADeadlockOfKeptLocks() throws Exception {
+        CyclicBarrier bothKeepALock = new CyclicBarrier(2);
+        List<Future<String>> outcomes = Stream.of(List.of("a", "b"), List.of("b", "a"))
+                .map(order -> inBackground(() -> {
+                    try {
+                        return teller.atReadCommitted(() -> {
+                            insertAfterTries(order.getFirst() + id);
+                            bothKeepALock.await(60, SECONDS);
+                            insertAfterTries(order.getLast() + id);
+                            return "committed";
+                        });
+                    } catch (HoldfastException.Busy e) {
+                        return e.getMessage();
+                    }
+                }))
+                .toList();
+        assertThat(List.of(outcomes.getFirst().get(60, SECONDS), outcomes.getLast().get(60, SECONDS)))
+                .anySatisfy(outcome -> assertThat(outcome).contains("in vain", "lockOnly"));
+    }
+
+    private void insertAfterTries(String name) throws InterruptedException {
+        ThreadLock lock = store.asLock(name);
+        try {
+            while (!lock.tryLock(1, SECONDS)) {}
+            insert();
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    @Test
+    @Tag("slow")
+    void otherRefusedTriesOnlyReturnFalse() throws Exception {
+        Grant rival = inBackground(() -> store.lock(id)).get();
+        ThreadLock busy = store.asLock(id);
+        ThreadLock only = store.asLock(id, Option.lockOnly());
+        ThreadLock free = store.asLock("free" + id);
+        List<Callable<Integer>> callers = List.of(
+                () -> tryInVain(busy, () -> null),
+                () -> teller.withoutLock(() -> tryInVain(busy, () -> null)),
+                () -> teller.withoutLock(() -> insert() + tryInVain(only, () -> null)),
+                () -> teller.withoutLock(() -> insert() + tryInVain(busy, this::insert)),
+                () -> teller.withoutLock(() -> insert() + tryInVain(busy, () -> enter(free))),
+                () -> teller.withoutLock(() -> insert() + refused(busy.tryLock(11, SECONDS))),
+                () -> teller.withoutLock(() -> insert() + refused(busy.tryLock()))
+                        + pause(11)
+                        + teller.withoutLock(() -> insert() + refused(busy.tryLock())));
+        try (rival) {
+            for (Future<?> each : callers.stream().map(Support::inBackground).toList()) each.get(60, SECONDS);
+        }
+    }
+
+    private static int tryInVain(ThreadLock lock, Callable<?> between) throws Exception {
+        for (int i = 0; i < 12; i++) {
+            assertFalse(lock.tryLock(1, SECONDS));
+            between.call();
+        }
+        return 0;
+    }
+
+    private static int refused(boolean isTaken) {
+        assertFalse(isTaken);
+        return 0;
+    }
+
+    private static int pause(int seconds) throws InterruptedException {
+        SECONDS.sleep(seconds);
+        return 0;
     }
 
     private int insert() {

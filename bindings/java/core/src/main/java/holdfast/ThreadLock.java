@@ -37,7 +37,8 @@ import java.util.concurrent.locks.Lock;
  * unlock. If an attempt to lock throws, the {@code unlock()} of a {@code finally} block does nothing, so the caller
  * gets the refusal. A lock also guards the transactions that begin under it, even if its lease has ended. A mutex can
  * re-enter the lock of a {@code @Locked} transaction. That lock keeps its own lease, and still ends with the
- * transaction.
+ * transaction. If a transaction that may have written or keeps a lock does nothing but repeat a refused
+ * {@code tryLock} for 10 seconds, that may be a deadlock, so the next refusal throws {@link HoldfastException.Busy}.
  *
  * <p><b>Failures.</b> Each method that asks the store throws a {@link HoldfastException} if the store fails, and then
  * has acquired nothing. A thread never waits for a name that it holds through a {@code ThreadLock}, {@link Store#once}
@@ -162,13 +163,7 @@ public final class ThreadLock implements Lock {
     public boolean tryLock(long waitTime, long leaseTime, TimeUnit unit) throws InterruptedException {
         Map<String, Object> request = withLease(leaseTime, unit);
         Option.waitAtMost(Duration.ofNanos(unit.toNanos(waitTime))).addTo(request);
-        try {
-            named.enter(request);
-            return true;
-        } catch (HoldfastException.Busy e) {
-            store.holds().failure = null;
-            return false;
-        }
+        return named.tryEnter(request);
     }
 
     private Map<String, Object> withLease(long leaseTime, TimeUnit unit) {

@@ -39,8 +39,16 @@ public final class Holds {
     /** The acquire that the thread is in, or null. */
     CountedAcquire acquire;
 
+    /** Null unless the thread's latest lock call was a refused try. */
+    RefusedTries tries;
+
     private int sweepSize = LEAST_SWEEP_SIZE;
     private int takenSweepSize = LEAST_SWEEP_SIZE;
+
+    /** Notes that the thread has done something else than to repeat a refused try. */
+    public void forgetTries() {
+        tries = null;
+    }
 
     /** Notes that this thread will release the grant, so that it is told instead of waiting for itself. */
     public void bind(GrantState grant) {

@@ -3,6 +3,7 @@ package holdfast.internal.locks;
 
 import java.util.Collection;
 import java.util.Map;
+import java.util.function.BooleanSupplier;
 
 /** Ties the exclusive locks of one store to the transactions of a framework. */
 public interface LockHooks {
@@ -20,6 +21,12 @@ public interface LockHooks {
      * thread has written, locked a row or kept a lock.
      */
     boolean mayDeadlock(Collection<String> names);
+
+    /**
+     * Call it after a refused try. The result tells later whether the thread is still in the same transaction, which
+     * may hold up others, and has written nothing since.
+     */
+    BooleanSupplier watchTries();
 
     /** Runs before the application gets a grant. */
     void afterGrant(GrantState grant);

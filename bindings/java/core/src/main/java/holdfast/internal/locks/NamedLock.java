@@ -2,6 +2,8 @@
 package holdfast.internal.locks;
 
 import holdfast.HoldfastException;
+import holdfast.internal.base.Moment;
+import holdfast.internal.values.Options;
 import java.util.List;
 import java.util.Map;
 
@@ -19,12 +21,29 @@ public record NamedLock(StoreClient store, String name, Mode mode) {
     public void enter(Map<String, Object> request) throws InterruptedException {
         LockHooks hooks = store.hooks;
         store.holds().failure = null;
+        store.holds().forgetTries();
         try {
             if (hooks == null || mode == Mode.READ) take(request);
             else hooks.lock(this, request);
         } catch (RuntimeException e) {
             store.holds().failure = e;
             throw e;
+        }
+    }
+
+    /** Like {@link #enter}, but it returns false for a busy name, unless {@link RefusedTries} ends the loop. */
+    public boolean tryEnter(Map<String, Object> request) throws InterruptedException {
+        Holds holds = store.holds();
+        RefusedTries earlier = holds.tries;
+        Moment began = Moment.now();
+        try {
+            enter(request);
+            return true;
+        } catch (HoldfastException.Busy e) {
+            LockHooks hooks = Options.isLockOnly(request) ? null : store.hooks;
+            if (hooks != null) holds.tries = RefusedTries.add(earlier, name, began, hooks);
+            holds.failure = null;
+            return false;
         }
     }
 
@@ -45,6 +64,7 @@ public record NamedLock(StoreClient store, String name, Mode mode) {
     public void unlock() {
         LockHooks hooks = store.hooks;
         RuntimeException failure = store.holds().failure;
+        store.holds().forgetTries();
         try {
             Hold hold = hold();
             RuntimeException refusal = hooks != null && isTied() ? hooks.beforeUnlock(this) : null;

@@ -27,9 +27,8 @@ import java.util.concurrent.atomic.AtomicBoolean;
 
 /** The inside of a {@code Store}: its agents, and what each of its threads holds. */
 public final class StoreClient {
-    private static final String KEPT_LOCKS =
-            "a lock that was released may be waiting for a commit, so wait longer with "
-                    + "waitAtMost, or give lockOnly to the locks that protect no rows";
+    static final String KEPT_LOCKS = "a lock that was released may be waiting for a commit, so wait longer with "
+            + "waitAtMost, or give lockOnly to the locks that protect no rows";
 
     private final ThreadLocal<Holds> holds = ThreadLocal.withInitial(Holds::new);
     public final HeldPermits heldPermits = new HeldPermits();
@@ -109,6 +108,7 @@ public final class StoreClient {
     public GrantState acquire(String op, Collection<String> names, Map<String, Object> options)
             throws InterruptedException {
         Map<String, Object> request = new HashMap<>(options);
+        holds().forgetTries();
         if (op.equals("once")) names.forEach(Framework.CURRENT::beforeOnce);
         if (op.equals("once") && request.get("every") instanceof String every && !request.containsKey("zone")) {
             HostZone.check(every);

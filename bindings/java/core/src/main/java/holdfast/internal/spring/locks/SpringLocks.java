@@ -140,6 +140,7 @@ public final class SpringLocks implements LockHooks {
     /** Like {@link #afterBegin(List)}, for the locks of an earlier transaction and of {@code Store.asLock}. */
     public void afterBegin() {
         Holds holds = store.holds();
+        holds.forgetTries();
         if (SpringThread.canWrite()) {
             TransactionPhase.afterBegin();
             SpringRivals.afterBegin();
@@ -213,7 +214,17 @@ public final class SpringLocks implements LockHooks {
     /** A transaction that keeps one of the names may also be waiting for this thread, which runs its task. */
     @Override
     public boolean mayDeadlock(Collection<String> names) {
-        if (names.stream().anyMatch(store.keptNames::containsKey)) return true;
+        return names.stream().anyMatch(store.keptNames::containsKey) || mayHoldUpOthers();
+    }
+
+    @Override
+    public BooleanSupplier watchTries() {
+        if (!mayHoldUpOthers()) return () -> false;
+        Standstill standstill = new Standstill();
+        return () -> standstill.continues() && mayHoldUpOthers();
+    }
+
+    private boolean mayHoldUpOthers() {
         return store.holds().grants().anyMatch(grant -> grant.endsWithTransaction) || TransactionPhase.mayHoldRows();
     }
 
