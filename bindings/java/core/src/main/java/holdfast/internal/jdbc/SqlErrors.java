@@ -23,6 +23,7 @@ public final class SqlErrors {
     private static final String GRANT =
             "; grant this account the rights that docs/operation/schema.md lists" + WITHOUT_GUARDS;
     private static final Pattern OWN_CODE = Pattern.compile("holdfast (LK\\d+)");
+    private static final Pattern OPEN_STREAM = Pattern.compile("^Streaming result set \\S+@(\\p{XDigit}{1,8}) ");
 
     /** Its pattern is sought in the error's {@link #codeOf code}, a space, and its message. */
     private record Refusal(Pattern pattern, String code, String advice) {
@@ -107,6 +108,16 @@ public final class SqlErrors {
     /** Tells whether this error stems from a refusal of Holdfast's schema, such as LK012. */
     public static boolean isRefusal(Throwable error, String code) {
         return find(error, cause -> codeOf(cause).equals(code)) != null;
+    }
+
+    /**
+     * Connector/J refuses each statement while a result is streamed. Returns the identity hash of that result, or null
+     * after any other error.
+     */
+    public static Long openStreamOf(Throwable error) {
+        SQLException cause = find(error, any -> true);
+        Matcher stream = OPEN_STREAM.matcher(cause == null ? "" : firstLine(cause));
+        return stream.find() ? Long.valueOf(stream.group(1), 16) : null;
     }
 
     /** Any other error of a commit may come from a pooler or from a server that is going down, after its success. */

@@ -45,7 +45,10 @@ public final class WriteWatch {
         return new Writes(counts, transaction.unsentWrites());
     }
 
-    /** Returns a number that rises with each write. It is UNKNOWN on another database, and after a failure. */
+    /**
+     * Returns a number that changes with each write. It is UNKNOWN on another database, and after a failure. While one
+     * result is streamed, the connection can send nothing, so the number stands for that result.
+     */
     public static long count(Connection connection) {
         try {
             Database database = new Database(connection);
@@ -54,7 +57,7 @@ public final class WriteWatch {
                     : database.ask(POSTGRESQL_ROWS);
             return sum == null ? UNKNOWN : Long.parseLong(sum.toString());
         } catch (HoldfastException e) {
-            return UNKNOWN;
+            return SqlErrors.openStreamOf(e) instanceof Long stream ? UNKNOWN - 1 - stream : UNKNOWN;
         }
     }
 

@@ -9,6 +9,7 @@ import holdfast.internal.base.Work;
 import holdfast.internal.counts.Figure;
 import holdfast.internal.counts.Refusals;
 import holdfast.internal.jdbc.Database;
+import holdfast.internal.jdbc.SqlErrors;
 import holdfast.internal.locks.CountedAcquire;
 import holdfast.internal.locks.GrantState;
 import holdfast.internal.locks.Hold;
@@ -390,9 +391,18 @@ public final class SpringLocks implements LockHooks {
             if (!lock.hold().isRenewed()) atEndOfRequest.accept(lock.hold()::leaveBehind);
         } catch (RuntimeException e) {
             if (e instanceof HoldfastException.Busy && SpringThread.hasTransaction()) checkPool(lock.name());
-            if (SpringThread.canObserveEnd()) noteFailure(lock, options, e);
-            throw e;
+            RuntimeException failure = explainStream(e);
+            if (SpringThread.canObserveEnd()) noteFailure(lock, options, failure);
+            throw failure;
         }
+    }
+
+    /** Without the reload, the work could copy the values of an outdated entity. */
+    private static RuntimeException explainStream(RuntimeException error) {
+        if (error instanceof HoldfastException || SqlErrors.openStreamOf(error) == null) return error;
+        String text = "the lock cannot reload the session's entities while their connection streams a result; "
+                + "read the rows in pages";
+        return HoldfastException.of("HF_ETRANSACTION", text + OR_LOCK_ONLY, error);
     }
 
     private void noteFailure(NamedLock lock, Map<String, Object> options, RuntimeException failure) {
@@ -455,9 +465,23 @@ public final class SpringLocks implements LockHooks {
     private Runnable takeAndWatch(NamedLock lock, Map<String, Object> request) throws InterruptedException {
         Map<String, Object> noted = new HashMap<>(request);
         boolean isHeld = store.holds().isHeld(lock.name());
-        Runnable check = isHeld ? () -> {} : SpringRivals.watch(store, List.of(lock.name()), noted);
+        Runnable check = isHeld ? () -> {} : watchRivals(lock.name(), noted);
         lock.take(noted);
         return check;
+    }
+
+    /** A connection that streams a result cannot be asked for its snapshot, so the check refuses in doubt. */
+    private Runnable watchRivals(String name, Map<String, Object> request) {
+        try {
+            return SpringRivals.watch(store, List.of(name), request);
+        } catch (HoldfastException e) {
+            if (SqlErrors.openStreamOf(e) == null) throw e;
+            String text = "the lock was taken while its transaction streamed a result, so it can have no guard there; "
+                    + "write with REQUIRES_NEW under a lock of asLock";
+            return () -> {
+                throw HoldfastException.of("HF_ETRANSACTION", text, e);
+            };
+        }
     }
 
     private void guardLater(NamedLock lock, LateGuard guard, Runnable requireNoRival) {
