@@ -14,6 +14,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import holdfast.Grant;
 import holdfast.HoldfastException;
@@ -35,6 +36,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.test.context.SpringBootTest;
 import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.dao.DataAccessException;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.jdbc.support.JdbcTransactionManager;
@@ -341,6 +343,42 @@ class PlainLockTest extends Habits {
         lock.lock();
         lock.unlock();
         return 0;
+    }
+
+    @Test
+    void aSettingAfterTheGuardNamesLockOnly() {
+        assumeTrue(Support.isPostgresql());
+        assertThatThrownBy(() -> teller.locked(id, () -> jdbc.update("SET TRANSACTION ISOLATION LEVEL SERIALIZABLE")))
+                .isInstanceOf(DataAccessException.class)
+                .hasStackTraceContaining("give it lockOnly");
+    }
+
+    @Test
+    void aRollbackOfTheGuardNamesLockOnly() {
+        assumeFalse(Support.isPostgresql());
+        assertThatThrownBy(() -> teller.withoutLock(() -> {
+            jdbc.execute("SAVEPOINT early");
+            teller.locked(id, this::insert);
+            jdbc.execute("ROLLBACK TO SAVEPOINT early");
+            return add();
+        })).hasMessageContainingAll("LK010", "lockOnly");
+        assertEquals(0, balance());
+    }
+
+    @Test
+    void aWriteAfterTheCommitNamesLockOnly() {
+        DataSource database = Support.newTenant();
+        Support.applicationOn(database).withPropertyValues("holdfast.guards.install=true").run(context -> {
+            ThreadLock lock = context.getBean(Store.class).asLock(id);
+            Callable<?> request = () -> afterCommit(() -> {
+                lock.lock();
+                Support.depositIn(database);
+                lock.unlock();
+                return null;
+            });
+            assertThat(assertCode("HF_ETRANSACTION", () -> context.getBean(Teller.class).withoutLock(request)))
+                    .hasMessageContainingAll("has completed", "lockOnly");
+        });
     }
 
     @Test

@@ -5,6 +5,7 @@ import holdfast.HoldfastException;
 import holdfast.Option;
 import holdfast.internal.base.Moment;
 import holdfast.internal.bridge.Bridge;
+import holdfast.internal.jdbc.SqlErrors;
 import holdfast.internal.values.Options;
 import holdfast.spring.Settings.WhenBusy;
 import java.lang.StackWalker.StackFrame;
@@ -127,6 +128,9 @@ final class LockAdvice implements MethodInterceptor {
         } catch (RollbackWatch.Requested e) {
             LockContext.noteRequestedRollback();
             return call.finish(e.result);
+        } catch (Exception e) {
+            if (!settings.isLockOnly() && Methods.isOnlyLocked(settings.method)) SqlErrors.explainLateSetting(e);
+            throw e;
         }
     }
 

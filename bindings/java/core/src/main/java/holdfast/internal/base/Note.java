@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 package holdfast.internal.base;
 
-/** An addition to the message of a {@code HoldfastException}, which has it among its suppressed exceptions. */
+/** Advice among the suppressed exceptions of an error. A {@code HoldfastException} adds it to its message. */
 @SuppressWarnings("serial")
 public final class Note extends RuntimeException {
     public Note(String text) {

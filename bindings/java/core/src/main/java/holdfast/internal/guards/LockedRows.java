@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: MIT
 package holdfast.internal.guards;
 
+import holdfast.internal.base.Note;
 import holdfast.internal.jdbc.Database;
 import holdfast.internal.jdbc.Framework;
+import holdfast.internal.jdbc.SqlErrors;
 import holdfast.internal.jdbc.Wrappers;
 import java.sql.Connection;
 import java.util.ArrayList;
@@ -141,6 +143,8 @@ public final class LockedRows {
             if (database.isMysql) permission.prove(owner == TransactionOwner.HOLDFAST);
             else database.requireNoFailure(true);
         } catch (RuntimeException e) {
+            if (SqlErrors.isRefusal(e, "LK010") && entries.stream().allMatch(LockedRows::isStamp))
+                e.addSuppressed(new Note(SqlErrors.OR_LOCK_ONLY));
             failure = e;
             database.forbidWrites(e);
         }

@@ -3,18 +3,21 @@ package holdfast.internal.jdbc;
 
 import holdfast.HoldfastException;
 import holdfast.internal.base.Causes;
+import holdfast.internal.base.Note;
 import java.sql.SQLException;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /** Gives Holdfast's codes to the errors of a database. */
 public final class SqlErrors {
     public static final String REPEAT = "; roll back and repeat the transaction";
     public static final String LOCK_FIRST =
             "take all locks in the outer call, give that call retries, or run the transaction at READ COMMITTED";
+    public static final String OR_LOCK_ONLY = "if the lock protects no rows, give it lockOnly";
     private static final String NAME_IN_USE = "; another transaction uses this name, and is slow or frozen";
     private static final String TAKE_OVER =
             "; if that transaction is stuck, end it by hand, or let holdfast_take_over() end the silent holders of "
@@ -87,6 +90,15 @@ public final class SqlErrors {
                 "cannot prove that the work has kept its lock; if it has chosen another database, schema or role, "
                         + "it must switch back before it returns: ";
         return HoldfastException.of("HF_ETRANSACTION", text + error.getMessage(), cause);
+    }
+
+    /** Adds the remedy to PostgreSQL's refusal of a SET TRANSACTION that has come after a guard. */
+    public static void explainLateSetting(Throwable error) {
+        SQLException refusal = find(error, cause -> "25001".equals(cause.getSQLState()));
+        if (refusal == null || !firstLine(refusal).contains("SET TRANSACTION")) return;
+        if (Stream.of(error.getSuppressed()).anyMatch(Note.class::isInstance)) return;
+        String text = "a lock's guard is a query, so set the isolation level with @Transactional; ";
+        error.addSuppressed(new Note(text + OR_LOCK_ONLY));
     }
 
     /**

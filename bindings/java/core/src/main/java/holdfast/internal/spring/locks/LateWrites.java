@@ -35,7 +35,7 @@ record LateWrites(List<Connection> connections) implements OpenTransaction {
         if (writes == null || !writes.hasWritten()) return null;
         String text = caller() + " has written under a lock in a transaction that has completed, so the write is "
                 + "rolled back; use REQUIRES_NEW under the lock, or @Locked";
-        HoldfastException refusal = HoldfastException.of("HF_ETRANSACTION", text);
+        HoldfastException refusal = HoldfastException.of("HF_ETRANSACTION", text + SpringLocks.OR_LOCK_ONLY);
         writes.transaction.failCommit(refusal);
         return refusal;
     }
