@@ -428,6 +428,7 @@ END
 -- wait is one. MariaDB's is none, except during pruning, which locks the rows of free names.
 --
 -- holdfast_begin puts a + before the stamps if @holdfast_snapshot is already set for this transaction.
+-- A client puts a = there if it checks the holders since the snapshot itself: see src/guards/mysql/snapshots.md.
 --
 -- It signs the row with its connection, so that take-over can find the holder. The signature is in `uses`: from the
 -- highest bit down, 5 bits count the signatures, 32 are the connection, and 26 count the guards. The server's name is
@@ -450,6 +451,8 @@ BEGIN
 
     IF LEFT(bytes, 1) = _binary'+' THEN
         SET next_stamp = 2;
+    ELSEIF LEFT(bytes, 1) = _binary'=' THEN
+        SET next_stamp = 2, @holdfast_snapshot = 'waived';
     ELSEIF FALSE /*!80000 OR TRUE */ THEN
         CALL holdfast_probe(LENGTH(bytes) > 87);
     ELSE
@@ -480,6 +483,9 @@ BEGIN
                     SELECT IF(stamp > mine, NULL, uses) INTO newest FROM holdfast_guards WHERE name = digest FOR UPDATE;
                     IF newest IS NULL THEN -- this refusal keeps the transaction, so it comes first
                         CALL holdfast_explain_stamp(mine);
+                    ELSEIF @holdfast_snapshot = 'waived' THEN -- a snapshot shows each row that its own transaction has changed
+                        /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
+                        UPDATE holdfast_guards SET used_s = used_s + 1 WHERE name = digest;
                     ELSEIF /*M! FALSE AND */ newest >> 26 & 4294967295 <> signature AND newest > 0 THEN
                         CALL holdfast_check_snapshot(digest, newest, began, wait_ms);
                     END IF;

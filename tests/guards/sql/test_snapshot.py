@@ -69,6 +69,20 @@ def test_a_first_lock_leaves_no_snapshot(caller, old, take, is_busy, has_used_sa
         old("SELECT * FROM holdfast_guards FOR UPDATE NOWAIT")
 
 
+def test_a_join_that_waives_the_check_still_writes_the_row_and_checks_the_stamp(caller, old):
+    caller.balance()
+    old.begin()
+    old("guard", stamp(2))
+    old("COMMIT")
+    with refused("LK001"):
+        caller("join", "=" + stamp(1), LONG_MS)
+    caller("join", "=" + stamp(3), LONG_MS)
+    caller("COMMIT")
+    old.begin()
+    with refused("LK001"):
+        old("guard", stamp(2))
+
+
 @pytest.mark.parametrize("key", ["order", "with\0nul"])
 def test_a_key_leaves_no_snapshot(caller, old, key):
     assert Entry("open", caller, ["-"], key=key).enter() == "run"

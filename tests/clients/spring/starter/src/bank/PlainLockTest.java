@@ -25,6 +25,7 @@ import java.sql.Connection;
 import java.sql.PreparedStatement;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CyclicBarrier;
 import java.util.concurrent.Future;
 import java.util.stream.Stream;
@@ -33,6 +34,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.test.context.SpringBootTest;
 import org.springframework.boot.test.system.CapturedOutput;
@@ -167,6 +169,101 @@ class PlainLockTest extends Habits {
             depositAsRival();
             return underLock(() -> audit() + add());
         }))).hasMessageContaining("lockOnly");
+        assertEquals(1, balance());
+    }
+
+    /** Returns the ways in which an inner transaction holds the lock, which is free again afterwards. */
+    private List<Callable<Integer>> innerHolders() {
+        return List.of(
+                () -> underLock(this::audit),
+                () -> underLock(() -> audit() + audit()),
+                () -> teller.inNewTransaction(() -> underLock(this::insert)),
+                () -> teller.suspending(() -> teller.locked(id, this::insert)));
+    }
+
+    @Test
+    void anEarlierInnerHolderIsNoRival() throws Exception {
+        assumeFalse(Support.isPostgresql());
+        for (Callable<Integer> inner : innerHolders()) {
+            int before = balance();
+            teller.atRepeatableRead(() -> balance() + inner.call() + inner.call() + underLock(this::add));
+            teller.atRepeatableRead(() -> inner.call() + balance() + inner.call() + underLock(this::add));
+            teller.atRepeatableRead(() -> inner.call() + underLock(this::add));
+            assertEquals(before + 3, balance());
+        }
+    }
+
+    @Test
+    void postgresqlNamesTheOptionForAnInnerHolderThatItsSnapshotHides() {
+        assumeTrue(Support.isPostgresql());
+        Callable<Integer> request = () -> balance() + underLock(this::audit) + underLock(this::add);
+        assertThat(assertCode("HF_RETRY", () -> teller.atRepeatableRead(request)))
+                .hasMessageContainingAll("READ COMMITTED", "lockOnly");
+        assertEquals(0, balance());
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, 1, 2})
+    void aRivalBeforeBetweenOrAfterInnerHoldersIsNoticed(int place) {
+        assumeFalse(Support.isPostgresql());
+        for (Callable<Integer> inner : innerHolders()) {
+            int before = balance();
+            assertThat(assertCode("HF_RETRY", () -> teller.atRepeatableRead(() -> {
+                balance();
+                for (int step = 0; step < 3; step++) {
+                    if (step == place) depositAsRival();
+                    else inner.call();
+                }
+                return underLock(this::add);
+            }))).hasMessageContaining("lockOnly");
+            assertEquals(before + 1, balance());
+        }
+    }
+
+    /** The rival raises the row's count just as the inner transaction had. */
+    @Test
+    void anInnerRollbackDoesNotHideARival() {
+        assumeFalse(Support.isPostgresql());
+        Callable<Integer> inner = () -> teller.suspending(() -> teller.locked(id, () -> decline().length()));
+        assertCode("HF_RETRY", () -> teller.atRepeatableRead(
+                () -> balance() + inner.call() + depositAsRival().length() + underLock(this::add)));
+        assertEquals(1, balance());
+    }
+
+    /** The later holder's snapshot shows the inner commit, but not the outer one. */
+    @ParameterizedTest
+    @ValueSource(strings = {"inside", "again", "around"})
+    void aLaterHolderNoticesAWriteAfterAnInnerTransaction(String place) throws Exception {
+        assumeFalse(Support.isPostgresql());
+        var hasRead = new CompletableFuture<Integer>();
+        var hasCommitted = new CompletableFuture<Void>();
+        Callable<Integer> later = () -> {
+            hasRead.complete(balance());
+            hasCommitted.get(60, SECONDS);
+            return underLock(this::add);
+        };
+        Callable<Future<Integer>> write = () -> {
+            Future<Integer> rival = inBackground(() -> teller.atRepeatableRead(later));
+            hasRead.get(60, SECONDS);
+            add();
+            return rival;
+        };
+        Callable<Future<Integer>> auditAndWrite = () -> {
+            balance();
+            audit();
+            return write.call();
+        };
+        Future<Integer> rival = switch (place) {
+            case "inside" -> teller.atRepeatableRead(() -> underLock(auditAndWrite));
+            case "around" -> underLock(() -> teller.atRepeatableRead(auditAndWrite));
+            default -> teller.atRepeatableRead(() -> {
+                balance();
+                underLock(this::audit);
+                return underLock(write);
+            });
+        };
+        hasCommitted.complete(null);
+        assertThatThrownBy(rival::get).hasCauseInstanceOf(HoldfastException.Retry.class);
         assertEquals(1, balance());
     }
 

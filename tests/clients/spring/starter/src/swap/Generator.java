@@ -2,10 +2,8 @@
 package swap;
 
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Random;
-import java.util.Set;
 import java.util.function.Supplier;
 import swap.Step.Kind;
 import swap.Step.Lease;
@@ -25,12 +23,6 @@ final class Generator {
     private static final int SHORT_LOCKS = 3;
 
     private final Random random;
-    /**
-     * The short locks under which the present transaction has run an inner one. If it wrote under such a lock again,
-     * its snapshot would hide that holder, and nothing would tell it from a program that loses an update.
-     */
-    private final Set<Integer> retired = new HashSet<>();
-
     private int lastId;
 
     private Generator(long seed) {
@@ -43,7 +35,6 @@ final class Generator {
     }
 
     private Step request() {
-        retired.clear();
         return switch (random.nextInt(8)) {
             case 0 -> underAccountsLock(Kind.REQUIRED);
             case 1 -> facade();
@@ -66,6 +57,7 @@ final class Generator {
 
     private Step transaction() {
         List<Step> body = some(4, this::inTransaction);
+        if (oneIn(4)) body.addAll(random.nextInt(body.size() + 1), innerAndOuterHolder());
         Step add = new Step.Add(++lastId, random.nextInt(ACCOUNTS, COUNTERS));
         if (oneIn(2)) body.add(random.nextInt(body.size() + 1), add);
         return new Step.Transaction(pick(Kind.REQUIRED, Kind.READ_COMMITTED), oneIn(8), body);
@@ -82,9 +74,24 @@ final class Generator {
         };
     }
 
+    /** An inner transaction holds a short lock, and the outer one then writes under the same name. */
+    private List<Step> innerAndOuterHolder() {
+        String name = "short:" + random.nextInt(SHORT_LOCKS);
+        Step insert = new Step.Insert(++lastId);
+        Step first = oneIn(2) ? inner(lock(name, insert)) : lock(name, inner(insert));
+        return List.of(new Step.Read(), first, lock(name, new Step.Insert(++lastId)));
+    }
+
+    private Step inner(Step step) {
+        return new Step.Transaction(Kind.REQUIRES_NEW, oneIn(4), List.of(step));
+    }
+
+    private static Step lock(String name, Step step) {
+        return new Step.Lock(name, Lease.NONE, List.of(step));
+    }
+
     private Step shortLock(int least, List<Integer> outer) {
         int number = random.nextInt(least, SHORT_LOCKS);
-        if (retired.contains(number)) return new Step.Read();
         List<Integer> held = new ArrayList<>(outer);
         held.add(number);
         return new Step.Lock("short:" + number, pick(Lease.NONE, Lease.LONG), some(2, () -> underShortLock(held)));
@@ -94,10 +101,7 @@ final class Generator {
         return switch (random.nextInt(8)) {
             case 0, 1, 2, 3 -> new Step.Read();
             case 4 -> held.size() < 3 ? shortLock(held.getLast(), held) : new Step.Read();
-            case 5 -> {
-                retired.addAll(held);
-                yield new Step.Transaction(Kind.REQUIRES_NEW, oneIn(4), List.of(new Step.Insert(++lastId)));
-            }
+            case 5 -> inner(new Step.Insert(++lastId));
             default -> new Step.Insert(++lastId);
         };
     }

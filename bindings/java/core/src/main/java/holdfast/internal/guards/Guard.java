@@ -5,6 +5,7 @@ import holdfast.HoldfastException;
 import holdfast.internal.base.Deadline;
 import holdfast.internal.counts.Refusals;
 import holdfast.internal.jdbc.Database;
+import holdfast.internal.jdbc.Framework;
 import holdfast.internal.jdbc.Savepoint;
 import holdfast.internal.jdbc.Shards;
 import holdfast.internal.jdbc.SqlErrors;
@@ -16,14 +17,22 @@ import java.util.stream.Stream;
 public final class Guard {
     private Guard() {}
 
-    /** The check runs right after the routine, before any other statement changes the rows. */
+    /**
+     * What the client checks right after the routine, before any other statement changes the rows.
+     *
+     * @param replacesSnapshotCheck whether MySQL shall accept a row that the transaction's snapshot does not show
+     */
+    public record Check(Runnable step, boolean replacesSnapshotCheck) {
+        public static final Check NONE = new Check(() -> {}, false);
+    }
+
     public static void send(
-            Connection connection, List<String> stamps, Deadline deadline, TakeOver takeOver, Runnable check) {
+            Connection connection, List<String> stamps, Deadline deadline, TakeOver takeOver, Check check) {
         Database database = Database.single(connection);
         try {
             List<String> sorted = stamps.stream().sorted().toList();
             takeOver.watch(database, () -> {
-                if (database.isMysql) guardOnMysql(database, sorted, deadline.rest(), takeOver);
+                if (database.isMysql) guardOnMysql(database, sorted, deadline.rest(), takeOver, check);
                 else guardOnPostgresql(database, sorted, deadline);
             });
         } catch (HoldfastException.Stale | HoldfastException.Busy e) {
@@ -32,7 +41,11 @@ public final class Guard {
         } catch (HoldfastException.Retry e) {
             throw SqlErrors.explainSnapshot(e);
         }
-        check.run();
+        check.step.run();
+        List<String> added = stamps.stream()
+                .filter(stamp -> !LockedRows.has(connection, stamp))
+                .toList();
+        Framework.CURRENT.afterGuard(connection, added);
         LockedRows rows = LockedRows.of(connection);
         if (rows != null) rows.addGuard(stamps);
         else Sweep.sometimesThrough(null, database, stamps.size());
@@ -44,13 +57,6 @@ public final class Guard {
                 .map(LockedRows::digestOf)
                 .flatMap(digest -> Stream.of(digest, digest))
                 .toList();
-    }
-
-    /** On MySQL, tells whether the row has this stamp, whatever the snapshot shows, and keeps later holders from it. */
-    public static boolean isLatest(Database database, String stamp) {
-        String read = "SELECT stamp FROM holdfast_guards WHERE name = '" + LockedRows.digestOf(stamp) + "'";
-        String setting = "/*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */ ";
-        return stamp.equals(database.sendPromptly(setting + read + " LOCK IN SHARE MODE"));
     }
 
     /** Without a savepoint, PostgreSQL would answer a commit after a refusal with a silent rollback. */
@@ -66,10 +72,12 @@ public final class Guard {
     }
 
     /** All stamps go into one call, because a second call would open the snapshot. They need no escaping. */
-    private static void guardOnMysql(Database database, List<String> stamps, long wait, TakeOver takeOver) {
+    private static void guardOnMysql(
+            Database database, List<String> stamps, long wait, TakeOver takeOver, Check check) {
         if (stamps.isEmpty()) return;
+        String prefix = check.replacesSnapshotCheck ? "=" : "";
         try {
-            database.send("CALL holdfast_join('" + String.join(",", stamps) + "', " + wait + ")");
+            database.send("CALL holdfast_join('" + prefix + String.join(",", stamps) + "', " + wait + ")");
         } catch (HoldfastException.Busy e) {
             LockedRows rows = TakeOver.isAskedFor(e) ? LockedRows.of(database.connection) : null;
             if (rows != null) takeOver.lookAtEnd(rows, stamps);

@@ -17,7 +17,7 @@ import java.util.function.Consumer;
  * there, because that would open the snapshot.
  */
 public final class RowWatch {
-    private static final long COUNT_MASK = (1 << 24) - 1;
+    static final long COUNT_MASK = (1 << 24) - 1;
 
     private final Database database;
     private final String stamp;
@@ -35,7 +35,7 @@ public final class RowWatch {
     public RowWatch(Connection connection, String stamp) {
         database = Database.single(connection);
         this.stamp = stamp;
-        atLock = Database.hidesCommits(connection) ? null : read(database, "");
+        atLock = Database.hidesCommits(connection) ? null : read(database, stamp, "");
     }
 
     /** Call it before the grant is guarded in any other way, since that changes the row too. */
@@ -44,7 +44,7 @@ public final class RowWatch {
         Database other = new Database(connection);
         if (!other.address().equals(database.address())) return;
         Savepoint snapshot = other.isMysql ? Savepoint.ifPossible(other) : null;
-        Row row = read(other, "");
+        Row row = read(other, stamp, "");
         if (snapshot != null) snapshot.rollBack(); // it closes a snapshot that this read has opened
         if (!row.stamp.equals(stamp)) replaced = row;
     }
@@ -52,41 +52,64 @@ public final class RowWatch {
     /**
      * Guards the transaction, or throws {@link HoldfastException.Retry} if its work may have missed a holder.
      *
-     * @param guard sends the guard, and runs the given check right after it
-     * @return false if there can be no guard, because the snapshot hides that of an inner transaction
+     * @param guard sends the guard with the given check
+     * @return false if it has sent no guard, because the snapshot hides another guard of the same grant
      */
-    public boolean guard(Consumer<Runnable> guard) {
+    public boolean guard(InnerGuards inner, Consumer<Guard.Check> guard) {
         boolean hasRow = LockedRows.has(database.connection, stamp);
+        if (atLock == null && !hasRow && inner.haveLocked(database, stamp)) {
+            guard.accept(checkPast(inner));
+            return true;
+        }
         if (replaced != null) {
-            Row seen = atLock != null ? atLock : read(database, "");
+            Row seen = atLock != null ? atLock : read(database, stamp, "");
             requireUnchanged(seen.equals(replaced) || seen.stamp.equals(stamp));
             if (atLock == null && !hasRow) return false;
         }
-        guard.accept(atLock == null || replaced != null || hasRow ? () -> {} : prepareCheck());
+        boolean needsCheck = atLock != null && replaced == null && !hasRow;
+        guard.accept(needsCheck ? new Guard.Check(prepareCheck(), false) : Guard.Check.NONE);
         return true;
+    }
+
+    /** The inner transactions and the guard must explain each change of MySQL's row since the snapshot. */
+    private Guard.Check checkPast(InnerGuards inner) {
+        long expected = inner.countAfter(database, stamp, read(database, stamp, "").version & COUNT_MASK) + 1;
+        return new Guard.Check(
+                () -> requireUnchanged((read(database, stamp, "").version - expected & COUNT_MASK) == 0), true);
     }
 
     /** A row that the guard has inserted had no holder in the meantime, although it may have been pruned. */
     private Runnable prepareCheck() {
         if (database.isMysql) {
             return () -> {
-                long count = read(database, "").version & COUNT_MASK;
+                long count = read(database, stamp, "").version & COUNT_MASK;
                 requireUnchanged(count == 1 || count == (atLock.version + 1 & COUNT_MASK));
             };
         }
-        boolean isSame = !atLock.equals(Row.ABSENT) && atLock.equals(read(database, " FOR UPDATE SKIP LOCKED"));
-        return () -> requireUnchanged(isSame || "0".equals(select(database, "xmax", "")));
+        boolean isSame = !atLock.equals(Row.ABSENT) && atLock.equals(read(database, stamp, " FOR UPDATE SKIP LOCKED"));
+        return () -> requireUnchanged(isSame || "0".equals(select(database, stamp, "xmax", "")));
     }
 
-    private Row read(Database source, String clause) {
-        String text = select(source, "CONCAT(" + (source.isMysql ? "uses" : "xmin") + ", ' ', stamp)", clause);
+    /** Returns MySQL's count of guards before the one that the transaction has just sent. It opens no snapshot. */
+    static long countBeforeGuard(Database database, String stamp) {
+        return read(database, stamp, " LOCK IN SHARE MODE").version - 1 & COUNT_MASK;
+    }
+
+    /** Returns MySQL's count of guards, or null if the row does not have this stamp. */
+    static Long countUnder(Database database, String stamp) {
+        Row row = read(database, stamp, "");
+        return row.stamp.equals(stamp) ? row.version & COUNT_MASK : null;
+    }
+
+    private static Row read(Database source, String stamp, String clause) {
+        String text = select(source, stamp, "CONCAT(" + (source.isMysql ? "uses" : "xmin") + ", ' ', stamp)", clause);
         if (text == null) return Row.ABSENT;
         String[] parts = text.split(" ", -1);
         return new Row(Long.parseLong(parts[0]), parts[1]);
     }
 
     /** PostgreSQL gets the query with its savepoint, and so without parameters. A digest needs no escaping. */
-    private String select(Database source, String value, String clause) {
+    private static String select(Database source, String stamp, String value, String clause) {
         String name = LockedRows.digestOf(stamp);
         String query = "SELECT " + value + " FROM holdfast_guards WHERE name = ";
         if (source.isMysql)

@@ -42,6 +42,9 @@ public interface Framework {
         return null;
     }
 
+    /** Runs right after the first guard of these stamps in the connection's transaction. */
+    default void afterGuard(Connection connection, Collection<String> stamps) {}
+
     /** Notes that the connection's transaction has met a conflict over these transaction locks. */
     default void noteRefusedLocks(Connection connection, Collection<String> names) {}
 

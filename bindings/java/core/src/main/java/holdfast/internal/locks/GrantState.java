@@ -158,7 +158,7 @@ public final class GrantState implements AutoCloseable {
 
     public void sendGuard(Connection connection, Deadline deadline) {
         beforeGuard(connection);
-        sendGuard(connection, deadline, () -> {});
+        sendGuard(connection, deadline, Guard.Check.NONE);
     }
 
     /** Call it before each guard other than the pending one. */
@@ -167,8 +167,7 @@ public final class GrantState implements AutoCloseable {
         if (pending != null) pending.beforeOtherGuard(connection);
     }
 
-    /** The check runs as soon as the guard has the name's row. */
-    public void sendGuard(Connection connection, Deadline deadline, Runnable check) {
+    public void sendGuard(Connection connection, Deadline deadline, Guard.Check check) {
         requireStamps();
         try {
             Guard.send(connection, stamps(), deadline, new TakeOver(tally(), names), check);
@@ -179,12 +178,13 @@ public final class GrantState implements AutoCloseable {
         guards.incrementAndGet();
     }
 
-    /** Stands in for a guard that would be refused, because the snapshot hides the guard of an inner transaction. */
-    public void checkAfterInnerGuard(Connection connection) {
-        if (isHeld()) return;
-        Database database = new Database(connection);
-        if (!database.isMysql) requireHeld();
-        else if (!Guard.isLatest(database, stamps().getFirst())) sendGuard(connection);
+    /**
+     * Guards a transaction whose snapshot hides an inner one's guard of this grant. Any holder since then has made the
+     * stamp stale. PostgreSQL cannot write such a row, so the lock must still be held there.
+     */
+    public void guardAfterInnerGuard(Connection connection) {
+        if (!new Database(connection).isMysql) requireHeld();
+        else sendGuard(connection, Deadline.in(Database.WAIT), new Guard.Check(() -> {}, true));
     }
 
     public Tally tally() {

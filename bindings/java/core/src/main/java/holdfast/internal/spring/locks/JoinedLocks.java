@@ -63,7 +63,9 @@ public final class JoinedLocks implements TransactionSynchronization {
         locks.acquired().forEach(grant -> grant.endsWithTransaction = true);
         for (GrantState grant : locks.grants) {
             grant.guards.incrementAndGet();
-            if (!grant.hasOpenGuard) noteGuard(grant, locks.terms.isGuarded() ? List.of(connection) : List.of());
+            if (grant.hasOpenGuard) continue;
+            if (locks.terms.isGuarded()) InnerTransaction.afterGuard(connection, grant.stamps());
+            noteGuard(grant, locks.terms.isGuarded() ? List.of(connection) : List.of());
         }
     }
 

@@ -3,6 +3,8 @@ package holdfast.internal.spring.locks;
 
 import holdfast.HoldfastException;
 import holdfast.internal.base.Deadline;
+import holdfast.internal.guards.Guard;
+import holdfast.internal.guards.InnerGuards;
 import holdfast.internal.guards.ReloadAhead;
 import holdfast.internal.guards.RowWatch;
 import holdfast.internal.jdbc.Database;
@@ -19,6 +21,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Consumer;
 
 /**
  * The guard of a {@code ThreadLock} that was taken inside a transaction. It is needed only if the transaction writes
@@ -31,6 +34,7 @@ final class LateGuard implements PendingGuard {
     final Map<String, Object> options;
 
     private final List<Connection> connections;
+    private final InnerGuards innerGuards = TransactionPhase.innerGuards();
     /** It is empty if the guards are off. */
     private final Map<Connection, RowWatch> rows = new LinkedHashMap<>();
 
@@ -126,7 +130,7 @@ final class LateGuard implements PendingGuard {
     }
 
     private void send(Connection connection, RowWatch row) {
-        boolean isGuarded = row.guard(check -> grant.sendGuard(connection, Deadline.in(Database.WAIT), check));
-        if (!isGuarded) grant.checkAfterInnerGuard(connection);
+        Consumer<Guard.Check> guard = check -> grant.sendGuard(connection, Deadline.in(Database.WAIT), check);
+        if (!row.guard(innerGuards, guard)) grant.guardAfterInnerGuard(connection);
     }
 }

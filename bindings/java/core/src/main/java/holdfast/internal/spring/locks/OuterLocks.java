@@ -73,7 +73,7 @@ record OuterLocks(SpringLocks locks, Holds holds) {
                     .filter(Database::canHaveGuards)
                     .toList();
             if (able.isEmpty()) SpringUnguarded.requireHeld(grant);
-            else if (grant.guards.get() != guardsAtBegin) send(grant, () -> able.forEach(grant::checkAfterInnerGuard));
+            else if (grant.guards.get() != guardsAtBegin) send(grant, () -> able.forEach(grant::guardAfterInnerGuard));
             else send(grant, () -> guardUnlessOutdated(grant, reloads, able));
         });
     }

@@ -2,6 +2,7 @@
 package holdfast.internal.spring.locks;
 
 import holdfast.internal.base.Libraries;
+import holdfast.internal.guards.InnerGuards;
 import holdfast.internal.jdbc.WriteWatch;
 import holdfast.internal.spring.thread.SpringConnections;
 import holdfast.internal.spring.thread.SpringThread;
@@ -19,6 +20,7 @@ final class TransactionPhase implements TransactionSynchronization, PriorityOrde
     private static final ThreadLocal<Map<TransactionPhase, List<Connection>>> SUSPENDED =
             ThreadLocal.withInitial(IdentityHashMap::new);
 
+    private final InnerGuards innerGuards = new InnerGuards();
     private boolean isCommitting;
     private boolean hasEnded;
 
@@ -33,6 +35,15 @@ final class TransactionPhase implements TransactionSynchronization, PriorityOrde
     /** Tells whether the thread's transaction is known not to have reached its callbacks. */
     static boolean isWorking() {
         return current() instanceof TransactionPhase phase && !phase.isCommitting && !phase.hasEnded;
+    }
+
+    /** Returns those of the thread's transaction, which must be {@link #isWorking working}. */
+    static InnerGuards innerGuards() {
+        return current().innerGuards;
+    }
+
+    static List<InnerGuards> innerGuardsOfSuspended() {
+        return SUSPENDED.get().keySet().stream().map(phase -> phase.innerGuards).toList();
     }
 
     /** A transaction of another manager stays bound to the thread while it is suspended. */

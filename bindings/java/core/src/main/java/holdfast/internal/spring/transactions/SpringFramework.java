@@ -6,6 +6,7 @@ import holdfast.internal.base.Libraries;
 import holdfast.internal.guards.LockedRows;
 import holdfast.internal.jdbc.Framework;
 import holdfast.internal.jdbc.Reload;
+import holdfast.internal.spring.locks.InnerTransaction;
 import holdfast.internal.spring.locks.JoinedLocks;
 import holdfast.internal.spring.sessions.Sessions;
 import holdfast.internal.spring.sessions.SessionsReload;
@@ -34,6 +35,11 @@ public final class SpringFramework implements Framework {
     public Connection follow(Connection connection) {
         LockedRows rows = Libraries.HAS_SPRING_JDBC ? SpringRows.of(connection) : null;
         return rows == null ? null : rows.database.connection;
+    }
+
+    @Override
+    public void afterGuard(Connection connection, Collection<String> stamps) {
+        InnerTransaction.afterGuard(connection, stamps);
     }
 
     @Override
