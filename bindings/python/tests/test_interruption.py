@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 """A profile function raises where a signal handler can: at each call and return inside the package."""
 
+import contextvars
 import gc
 import inspect
 import itertools
@@ -14,7 +15,6 @@ from contextlib import closing
 import pytest
 
 import holdfast
-from holdfast import _caller
 from support import PATIENCE, forget
 
 
@@ -39,7 +39,7 @@ def interruptions(action, stride=1):
         steps_left = step
         sys.setprofile(profile)
         try:
-            action()
+            contextvars.copy_context().run(action)  # what an interrupted run leaves in its context would add steps
         except KeyboardInterrupt:
             yield step
         else:
@@ -72,6 +72,7 @@ def test_an_interrupted_with_statement_holds_nothing(memory, name, kind):
 def test_a_real_signal_does_not_come_between_the_entry_and_the_block(memory, name, kind):
     """The interpreter decides where handlers run, so the profile function cannot show this."""
     lock = memory.lock(name) if kind == "lock" else threading.RLock()
+    gc.collect()  # a signal in a finalizer of an earlier test's objects would be reported as an error
     previous = signal.signal(signal.SIGALRM, signal.default_int_handler)
     try:
         for turn in range(2000):
@@ -186,5 +187,4 @@ def test_an_interrupted_plain_lock_holds_nothing_after_its_transaction(memory, n
         connection.exec_driver_sql("CREATE TABLE log(n)")
     for step in interruptions(write_twice):
         assert not memory.holder(name), step
-        _caller._registered.set(())  # or each abandoned caller would add a step
     engine.dispose()

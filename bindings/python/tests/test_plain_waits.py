@@ -6,7 +6,7 @@ import contextvars
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager, nullcontext
 
 import pytest
 
@@ -89,6 +89,21 @@ def test_any_other_wait_goes_on(bank, local, name, short_limit, case):
             bank.value("SELECT balance FROM account") if case == "read" else bank.deposit()
         with local.lock(name, **options) as lock:
             assert lock.owned()
+
+
+@only("psycopg-django", "psycopg-session")
+@pytest.mark.parametrize("between", ["nothing", "statement", "another lock"])
+def test_a_loop_of_short_waits_ends_too_unless_it_does_other_work(bank, local, name, short_limit, between):
+    short_limit()
+    with rival(name, None if between == "nothing" else 5 * LIMIT), bank.begun():
+        bank.deposit()
+        with ends() if between == "nothing" else nullcontext():
+            while not local.lock(name).acquire(timeout=LIMIT / 2):
+                if between == "statement":
+                    bank.deposit()
+                elif between == "another lock":
+                    with local.lock(name + "b"):
+                        pass
 
 
 @only("psycopg-django")

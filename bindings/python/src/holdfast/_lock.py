@@ -42,7 +42,8 @@ class Lock(TransactionalLock):
     therefore ends after 10 s if the caller's open transaction has written or locked. It also ends if such a transaction
     of this process is silent for 10 s, and may be waiting for the caller: because it keeps this lock, because the code
     that has used it has ended, or because the caller is a job of a ThreadPoolExecutor. The exception is both a Deadlock
-    and a Busy, and `acquire()` raises it too.
+    and a Busy, and `acquire()` raises it too. If the caller of such a transaction only repeats a short wait, a try that
+    begins 10 s after the first raises Deadlock instead of Busy.
 
     At REPEATABLE READ, a transaction that has begun before the lock would read old data. With SQLAlchemy on MySQL,
     Holdfast renews the snapshot if the transaction has only read. Otherwise a write that follows a read under the lock

@@ -42,6 +42,7 @@ class Transaction:
 
     used_ms = 0  # the time of its last statement, or of the last release of a lock that it keeps
     _is_hold = False
+    _poll: tuple[object, int] = None, 0  # what it was last refused, and since when
     _refusal: Exception | None = None  # after which the server may have rolled back
 
     def __init__(self, connection: Any, kind: type[Kind]) -> None:
@@ -83,6 +84,12 @@ class Transaction:
             return caller
         self._owners = [owner for owner in self._owners if owner.continues_in(current)] or [caller]
         return self._owners[0]
+
+    def note_poll(self, names: object, began_ms: int) -> int:
+        """Return for how long the caller had done nothing but try these names in vain, before this try began."""
+        if self._poll[0] != (names, self.used_ms):
+            self._poll = (names, self.used_ms), began_ms
+        return began_ms - self._poll[1]
 
     # Its statements
 

@@ -9,7 +9,7 @@ from weakref import WeakSet
 
 from .. import _deadlock, _loss
 from .._caller import current_job
-from .._errors import Busy, BusyDeadlock, WaitBroken
+from .._errors import Busy, BusyDeadlock, Deadlock, WaitBroken
 from .._grants import Grant
 from .._guards.sqlalchemy.history import SET_UP
 from .._guards.sqlalchemy.open_transactions import has_unheard_transaction
@@ -35,8 +35,8 @@ class Wait:
         self._grant, self._claim, self._wait_ms, self._lock_only = grant, claim, wait_ms, lock_only
 
     def __enter__(self) -> None:
-        if self._wait_ms == FOREVER and not self._lock_only and watch_frameworks():
-            self._began_ms = now_ms()
+        self._began_ms = now_ms()
+        if not self._lock_only and watch_frameworks() and self._wait_ms == FOREVER:
             self._own, self._of_unknown_callers = transactions.of_this_context(), _of_unknown_callers()
             _unlimited.add(self)
             _loss.patrol(_end_endless_waits)
@@ -45,17 +45,30 @@ class Wait:
         if self._wait_ms == FOREVER:
             _unlimited.discard(self)
         if self._advice is not None and isinstance(error, WaitBroken):
-            names = ", ".join(repr(decode_name(spec.name)) for _, spec in self._grant.targets)
-            raise BusyDeadlock(
-                f"{names} is still taken after {(now_ms() - self._began_ms) // 1000} s. A released lock may be waiting "
-                "for a commit, and that commit for this caller or its transaction, so this wait might never end. To "
-                f"wait longer, give a timeout. {_REMEDY}{self._advice}"
-            ) from None
-        if isinstance(error, Busy) and not self._lock_only and self._may_be_kept():
-            error.args = (f"{error}. A released lock may be waiting for a commit. {_REMEDY}",)
+            raise BusyDeadlock(self._endless("give a timeout") + self._advice) from None
+        if isinstance(error, Busy) and not self._lock_only:
+            self._explain(error)
+        elif error is None and blocking:
+            for each in transactions.of_this_context():
+                each.note_poll(None, self._began_ms)
 
-    def _may_be_kept(self) -> bool:
-        return bool(self._keepers()) or any(each in blocking for each in transactions.of_this_context())
+    def _explain(self, busy: Busy) -> None:
+        """A loop of short waits is a wait without a timeout too. It would catch a Busy."""
+        own = [each for each in transactions.of_this_context() if each in blocking]
+        if any(each.note_poll(self._names(), self._began_ms) >= waits.DEFAULT_WAIT_MS for each in own):
+            raise Deadlock(self._endless("make one call with a long timeout")) from busy
+        if own or self._keepers():
+            busy.args = (f"{busy}. A released lock may be waiting for a commit. {_REMEDY}",)
+
+    def _names(self) -> str:
+        return ", ".join(repr(decode_name(spec.name)) for _, spec in self._grant.targets)
+
+    def _endless(self, how_to_wait: str) -> str:
+        return (
+            f"{self._names()} is still taken after {waits.DEFAULT_WAIT_MS / 1000:g} s. A released lock may be waiting "
+            "for a commit, and that commit for this caller or its transaction, so this wait might never end. To wait "
+            f"longer, {how_to_wait}. {_REMEDY}"
+        )
 
     def _keepers(self) -> list[Transaction]:
         kept = (keeping.kept.get((connection, spec.name)) for connection, spec in self._grant.targets)
