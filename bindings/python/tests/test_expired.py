@@ -72,15 +72,23 @@ def test_one_object_stays_small_and_reports_each_loss(memory, how):
 
 
 @pytest.mark.parametrize("asks", [lambda lock: lock.locked() and lock.owned(), lambda lock: lock.owned()])
-def test_a_loss_that_is_never_released_is_logged_and_fails_no_later_work(memory, caplog, asks):
+def test_a_loss_that_is_never_released_fails_no_later_work(memory, asks):
     lock = memory.lock("order", lease=LEASE, reentrant=True)
     lock.acquire()
     until(lambda: not lock.left and not memory.holder("order"), "the lease ends")
-    assert not asks(lock) and "'order' was lost" in caplog.text
+    assert not asks(lock)
     for _ in range(2):
         with memory.lock("order", reentrant=True) as again, memory.lock("order", reentrant=True):
             assert again.owned()
     assert not memory.holder("order")
+
+
+def test_a_loss_that_is_never_released_is_logged(memory, caplog, monkeypatch):
+    monkeypatch.setattr(holdfast._pins, "_RELEASE_MS", 0)
+    memory.lock("on purpose", lease=LEASE, lock_only=True).acquire()
+    memory.lock("forgotten", lease=LEASE).acquire()
+    until(lambda: "'forgotten' was lost" in caplog.text, "the loss is logged")
+    assert "on purpose" not in caplog.text
 
 
 def test_a_loss_that_its_owner_has_not_seen_fails_one_reentry(memory):

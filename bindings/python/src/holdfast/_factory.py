@@ -98,8 +98,9 @@ class Factory:
                 default is the store's note.
             on_lost: A function or coroutine function, which is called with the lock when the lock is lost. If the lock
                 was acquired by `async with` or `acquire_async()`, it runs in that event loop. After a blocking acquire,
-                it runs in a new thread. Without it, the logger "holdfast" reports a loss only at the release. A fixed
-                `lease` or a `max_hold` may run out on purpose, so that loss is logged only if no LockLost reaches you.
+                it runs in a new thread. Without it, the logger "holdfast" reports a loss at the release, or after 5 s
+                if `acquire()` has taken the lock and no release has come. A fixed `lease` or a `max_hold` may run out
+                on purpose, so the release logs that loss only if no LockLost reaches you.
             lock_only: If true, the lock ignores your transactions, as that of redis-py does: it ends at its release,
                 even if an open transaction has written under it. See `Lock`. It is also the default for the same option
                 of this lock's `transaction()` and `join()`.

@@ -347,6 +347,7 @@ class LockBase(Stamped):
     def _add(self, grant: Grant, block: Block[Grant] | None, schedule: Scheduler) -> None:
         if grant.pinned:
             _pins.pin(grant, self)
+            _loss.patrol(_pins.log_unreleased_losses)
         self._grants.add(grant)
         if not grant.parts:
             _deadlock.register(grant)
@@ -412,12 +413,9 @@ def _is_left_over(grant: Grant) -> bool:
 
 
 def give_up(grant: Grant | None) -> None:
-    """Call this when the owner asks whether it holds the lock. If not, it may skip the release that reports a loss."""
-    if grant and grant.pinned and not (grant.joins or grant.is_given_up) and grant.is_lost():
-        connection, spec = grant.targets[0]
-        if grant.logs_loss and not connection.closed:
-            connection.meter().log.warning("%s", _claims.lost_error(decode_name(spec.name)))
-        grant.is_given_up, grant.logs_loss = True, False
+    """Call this when the owner asks whether it holds the lock. If not, it may skip the release."""
+    if grant and grant.pinned and not grant.joins and grant.is_lost():
+        grant.is_given_up = True
 
 
 def _check_reentry(grant: Grant, inner: Spec) -> None:

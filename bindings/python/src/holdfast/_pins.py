@@ -9,11 +9,12 @@ import threading
 from collections.abc import Sequence
 from contextlib import suppress
 from typing import Protocol
-from weakref import ref
+from weakref import WeakKeyDictionary, ref
 
 from . import _claims
 from ._grants import Grant, Grants
 from ._native import Claim
+from ._options import now_ms
 
 
 class Pinner(Protocol):
@@ -21,6 +22,7 @@ class Pinner(Protocol):
 
     _grants: Grants
     _reentrant: bool
+    _lock_only: bool
 
     @property
     def name(self) -> str: ...
@@ -28,10 +30,12 @@ class Pinner(Protocol):
 
 
 _RECENT = 64  # so many lost grants stay as they are, in the process and in each lock object
+_RELEASE_MS = 5000  # for so long after a loss, the program's release may still report it
 
 pinned: dict[Grant, Pinner] = {}
 _unpinned_parts: dict[ref[Grant], Sequence[Claim]] = {}
 _sweep_size = 2 * _RECENT
+_lost_at_ms: WeakKeyDictionary[Grant, int] = WeakKeyDictionary()
 
 
 def pin(grant: Grant, lock: Pinner) -> None:
@@ -42,6 +46,22 @@ def pin(grant: Grant, lock: Pinner) -> None:
 
 def _is_over(grant: Grant) -> bool:
     return not grant.joins and all(claim.lost for claim in grant.claims)
+
+
+def log_unreleased_losses() -> None:
+    """With lock_only, a program may leave a lock to expire on purpose, as with redis-py."""
+    for grant, lock in dict(pinned).items():
+        if (
+            grant.joins
+            or grant.is_part
+            or lock._lock_only
+            or not (grant.logs_loss and grant.is_held() and grant.is_lost())
+        ):
+            continue
+        connection = grant.targets[0][0]
+        if now_ms() - _lost_at_ms.setdefault(grant, now_ms()) >= _RELEASE_MS and not connection.closed:
+            grant.logs_loss = False
+            connection.meter().log.warning("the lock %r was lost, and its holder has not released it", lock.name)
 
 
 def _sweep() -> None:
