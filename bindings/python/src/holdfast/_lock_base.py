@@ -404,17 +404,20 @@ class LockBase(Stamped):
 
 def _is_left_over(grant: Grant) -> bool:
     """Return whether this is a lost grant of earlier work, which may have skipped its release."""
-    if not (grant.pinned and not grant.joins and grant.is_lost()):
+    if not _may_be_given_up(grant):
         return False
-    if grant.job is not current_job():
-        give_up(grant)
-    was_given_up, grant.is_given_up = grant.is_given_up, True  # otherwise this acquire reports the loss
-    return was_given_up
+    is_left_over = grant.is_given_up or grant.job is not current_job()
+    grant.is_given_up = True  # if it was not, this acquire reports the loss
+    return is_left_over
+
+
+def _may_be_given_up(grant: Grant) -> bool:
+    return grant.pinned and not grant.joins and grant.is_lost()
 
 
 def give_up(grant: Grant | None) -> None:
     """Call this when the owner asks whether it holds the lock. If not, it may skip the release."""
-    if grant and grant.pinned and not grant.joins and grant.is_lost():
+    if grant and _may_be_given_up(grant):
         grant.is_given_up = True
 
 

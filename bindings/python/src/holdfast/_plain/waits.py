@@ -81,10 +81,11 @@ class Wait:
     def end_if_endless(self) -> None:
         if self._advice is not None or now_ms() - self._began_ms < waits.DEFAULT_WAIT_MS:
             return
-        others = [] if self._is_behind_a_block() else self._keepers() + self._of_unknown_callers
+        is_behind_a_block = self._is_behind_a_block()
+        others = [] if is_behind_a_block else self._keepers() + self._of_unknown_callers
         if any(map(_stands_still, self._own + others)):
             self._cancel("")
-        elif not self._is_behind_a_block() and has_unheard_transaction():
+        elif not is_behind_a_block and has_unheard_transaction():
             self._cancel(_UNHEARD)
 
     def _cancel(self, advice: str) -> None:

@@ -13,7 +13,8 @@ from ..refusals import refuse_inner_commit
 from ..sql.statements import COMMITS, is_write, start_of
 from ..state.ended_early import refuse_lost
 from ..state.joins import Joins
-from ..state.permission import Entry, Permission
+from ..state.permission import Entry
+from .permission_hooks import permission_of
 
 _open: WeakValueDictionary[int, LockBlock] = WeakValueDictionary()
 
@@ -53,11 +54,11 @@ class LockBlock:
             _refuse_rollback()
 
     def _is_held(self) -> bool:
-        permission = _permission_of(self._connection)
+        permission = permission_of(self._connection)
         return bool(permission and self._entry in permission.entries)
 
     def _is_locked_again(self, connection: object) -> bool:
-        permission = _permission_of(connection)
+        permission = permission_of(connection)
         return bool(permission and permission.digests.issuperset(self._entry.digests))
 
     def _goes_on_in(self, connection: Any) -> bool:
@@ -72,11 +73,6 @@ def check_statement(connection: object, sql: object) -> None:
     for reference in _open.valuerefs() if _open else ():
         if block := reference():
             block.check(connection, sql)
-
-
-def _permission_of(connection: object) -> Permission | None:
-    joins = Joins.of(connection)
-    return joins.permission if joins else None
 
 
 def _has_changes(session: Any) -> bool:
