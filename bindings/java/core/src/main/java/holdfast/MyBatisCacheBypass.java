@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 package holdfast;
 
-import holdfast.internal.spring.sessions.CacheBypass;
+import holdfast.internal.spring.mybatis.CacheBypass;
 import org.apache.ibatis.session.SqlSessionFactory;
 
 /**

@@ -167,7 +167,7 @@ public final class Option {
      * </ul>
      *
      * <p>On a call that exists to protect its transaction, the option only limits what is reloaded. So a transaction
-     * lock keeps its proof and its default wait, and {@link Transactions} and {@link SpringGuards#join} keep the guard.
+     * lock keeps its proof and its default wait, and {@link Transactions} and {@code SpringGuards.join} keep the guard.
      *
      * @return an option for a lock, for {@link Transactions} and for {@link Jdbc#lockIn}
      */

@@ -21,7 +21,7 @@ import org.springframework.transaction.support.DefaultTransactionDefinition;
  * {@link Option#refresh} says, and stay managed. A rollback detaches them all, as it always does in Spring, so work
  * with {@link Option#retries} must load the entities that it changes.
  *
- * <p>If a mapper of MyBatis has a second-level cache, its factory needs {@link MyBatisCacheBypass}. Without it, work
+ * <p>If a mapper of MyBatis has a second-level cache, its factory needs {@code MyBatisCacheBypass}. Without it, work
  * that uses the factory is rolled back with {@code HF_ETRANSACTION}.
  *
  * <p>If the transaction is marked rollback-only, the call fails with {@code HF_ETRANSACTION}. Spring's own exceptions

@@ -21,7 +21,7 @@ import javax.sql.DataSource;
  * sends the guard, runs the work, commits, and releases the locks. The <em>guard</em> makes the database refuse a
  * holder of a lock once a later holder has been there. A call returns only after its commit has succeeded, and it then
  * reports success even if the lock was lost meanwhile, unless the work has watched {@link Transaction#lost}. Create a
- * {@link JdbcTransactions} or a {@link SpringTransactions}, and share it among all threads.
+ * {@link JdbcTransactions} or a {@code SpringTransactions}, and share it among all threads.
  *
  * <p>If the work throws, whether a checked exception or not, the transaction is rolled back, and the caller gets that
  * very exception. Only a conflict with another transaction, such as a deadlock, becomes

@@ -32,6 +32,16 @@ public final class Libraries {
         }
     }
 
+    /** Creates an object of one of the client's classes that need a library. The name follows "holdfast.internal.". */
+    public static <T> T create(Class<T> type, String name) {
+        try {
+            return type.cast(
+                    Class.forName("holdfast.internal." + name).getConstructor().newInstance());
+        } catch (ReflectiveOperationException e) {
+            throw new LinkageError("Holdfast's jar lacks its class " + name, e);
+        }
+    }
+
     private static boolean has(String name) {
         return find(name) != null;
     }

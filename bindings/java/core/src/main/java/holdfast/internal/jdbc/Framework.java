@@ -13,7 +13,10 @@ import javax.sql.DataSource;
  * the calling thread. The defaults are those of a program without a framework.
  */
 public interface Framework {
-    Framework CURRENT = Libraries.HAS_SPRING ? ofSpring() : new Framework() {};
+    /** Its class is found by its name, because it uses all the packages that use this interface. */
+    Framework CURRENT = Libraries.HAS_SPRING
+            ? Libraries.create(Framework.class, "spring.transactions.SpringFramework")
+            : new Framework() {};
 
     /** A transaction that the framework will commit. */
     interface Managed extends OpenTransaction {
@@ -77,16 +80,5 @@ public interface Framework {
     /** Returns the advice for a database that can have no guards, to be appended to a refusal. */
     default String adviceWithoutGuards() {
         return "";
-    }
-
-    /** The class is found by its name, because it uses all the packages that use this interface. */
-    private static Framework ofSpring() {
-        try {
-            return (Framework) Class.forName("holdfast.internal.spring.transactions.SpringFramework")
-                    .getConstructor()
-                    .newInstance();
-        } catch (ReflectiveOperationException e) {
-            throw new LinkageError("Holdfast's jar lacks its classes for Spring", e);
-        }
     }
 }

@@ -2,6 +2,7 @@
 package holdfast.internal.spring.hibernate;
 
 import holdfast.HoldfastException;
+import holdfast.internal.spring.sessions.EntitySession;
 import holdfast.internal.values.Refresh;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -14,7 +15,7 @@ import org.hibernate.type.Type;
  * The part of {@code EarlierEntities} for one session. A repeated work may read the detached entities, so they are
  * brought up to date. If it changed them, it would commit without those changes.
  */
-public final class HibernateEarlier {
+final class HibernateEarlier implements EntitySession.Earlier {
     private final SessionImplementor session;
     private final HibernateVersions versions;
     private final HibernateValues values;
@@ -35,6 +36,7 @@ public final class HibernateEarlier {
     }
 
     /** The caller does not repeat its checks, so a new version is a conflict here too. */
+    @Override
     public void renew() {
         checks.clear();
         List<State> detached =
@@ -102,6 +104,7 @@ public final class HibernateEarlier {
                         && ofOwn.get(i).equals(state.contents.get(i)));
     }
 
+    @Override
     public void requireNoLostChange() {
         checks.forEach(Runnable::run);
     }

@@ -4,12 +4,13 @@ package holdfast.internal.spring.hibernate;
 import holdfast.HoldfastException;
 import holdfast.internal.jdbc.Wrappers;
 import holdfast.internal.spring.hibernate.HibernateRefresh.Occasion;
+import holdfast.internal.spring.sessions.EntitySession;
+import holdfast.internal.spring.sessions.LastStep;
+import holdfast.internal.spring.sessions.Sessions;
 import holdfast.internal.spring.thread.SpringThread;
 import holdfast.internal.values.Refresh;
 import jakarta.persistence.CacheRetrieveMode;
-import jakarta.persistence.Entity;
 import jakarta.persistence.EntityManager;
-import jakarta.persistence.MappedSuperclass;
 import java.sql.Connection;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -22,45 +23,15 @@ import org.hibernate.engine.spi.EntityEntry;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.resource.transaction.spi.TransactionCoordinator;
 import org.hibernate.resource.transaction.spi.TransactionObserver;
-import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
-/** The part of {@code Sessions} that needs Hibernate 6.6 or later, for one session. */
-public record HibernateSession(SessionImplementor session) {
+/** One session of Hibernate 6.6 or later. */
+record HibernateSession(SessionImplementor session) implements EntitySession {
     private static final String RETRIEVE_MODE = "jakarta.persistence.cache.retrieveMode";
 
-    public static List<HibernateSession> bound() {
-        List<HibernateSession> sessions = new ArrayList<>();
-        for (Object each : delegates()) {
-            if (each instanceof SessionImplementor session) sessions.add(new HibernateSession(session));
-        }
-        return sessions;
-    }
-
-    public static boolean hasOtherProvider() {
-        return !delegates().stream().allMatch(SessionImplementor.class::isInstance);
-    }
-
-    private static List<Object> delegates() {
-        return SpringThread.resources(EntityManagerHolder.class).stream()
-                .mapMulti(HibernateSession::addManager)
-                .map(EntityManager::getDelegate)
-                .toList();
-    }
-
-    private static void addManager(EntityManagerHolder holder, Consumer<EntityManager> managers) {
-        EntityManager manager;
-        try {
-            manager = holder.getEntityManager();
-        } catch (IllegalStateException e) {
-            return; // the holder has only a stateless session, which it tells in no other way
-        }
-        managers.accept(manager);
-    }
-
     /** Returns the values of each entity that the next flush will insert, update or delete. */
-    public List<Object> changes() {
+    List<Object> changes() {
         if (!session.isDirty()) return List.of();
         List<Object> changes = new ArrayList<>();
         changes.add(session); // it may be dirty through a collection alone
@@ -74,24 +45,26 @@ public record HibernateSession(SessionImplementor session) {
         return changes;
     }
 
-    public boolean hasEntities() {
+    boolean hasEntities() {
         return !HibernateEntity.allOf(session).isEmpty();
     }
 
+    @Override
     public boolean isEmpty() {
         return session.getPersistenceContextInternal().getNumberOfManagedEntities() == 0;
     }
 
-    /** Tells whether a lock with these options has entities to reload. */
+    @Override
     public boolean hasEntities(Refresh refresh) {
         return HibernateEntity.loadedIn(session).stream().anyMatch(each -> refresh.covers(each.object.getClass()));
     }
 
+    @Override
     public boolean hasUnsavedChanges() {
         return new HibernateChanges(session).exist();
     }
 
-    /** Returns the action that turns the flush on again. */
+    @Override
     public Runnable suspendFlush() {
         FlushMode mode = session.getHibernateFlushMode();
         session.setHibernateFlushMode(FlushMode.MANUAL);
@@ -101,6 +74,7 @@ public record HibernateSession(SessionImplementor session) {
     }
 
     /** Spring makes a read-only transaction of JPA by turning its flush off. MariaDB's driver would take the mark. */
+    @Override
     public void requireWritable() {
         if (TransactionSynchronizationManager.isCurrentTransactionReadOnly() && !flushesAtCommit()) {
             throw HoldfastException.of(
@@ -111,6 +85,7 @@ public record HibernateSession(SessionImplementor session) {
     }
 
     /** Under another manager, Spring gives a session a transaction of its own, or none. */
+    @Override
     public void requireInTransaction() {
         if (flushesAtCommit() && session.doReturningWork(SpringThread::commits)) return;
         if (hasChanges()) {
@@ -122,29 +97,34 @@ public record HibernateSession(SessionImplementor session) {
         }
     }
 
+    @Override
     public boolean commits() {
         return session.isTransactionInProgress() && session.doReturningWork(SpringThread::commits);
     }
 
+    @Override
     public boolean commits(Connection connection) {
         return session.isTransactionInProgress() && session.doReturningWork(own -> Wrappers.isSame(own, connection));
     }
 
-    /** Tells whether the connection stays with the session after the transaction, as it does by default in Spring. */
+    @Override
     public boolean keepsConnection() {
         var mode = session.getJdbcCoordinator().getLogicalConnection().getConnectionHandlingMode();
         return mode.getReleaseMode() == ConnectionReleaseMode.ON_CLOSE;
     }
 
+    @Override
     public boolean hasConnection() {
         return session.getJdbcCoordinator().getLogicalConnection().isPhysicallyConnected();
     }
 
+    @Override
     public void flushBeforeCommit() {
         if (flushesAtCommit()) session.flush();
     }
 
     /** Hibernate tells its observers of a commit last, after its flush, callbacks, interceptor and synchronizations. */
+    @Override
     public void afterCallbacks(LastStep step) {
         new BeforeCommit(session.getTransactionCoordinator(), step).register();
     }
@@ -187,20 +167,21 @@ public record HibernateSession(SessionImplementor session) {
         public void afterCompletion(boolean successful, boolean delayed) {}
     }
 
-    /** Brings the entities up to date after a lock. Returns false if unsaved changes have prevented that. */
+    @Override
     public boolean refresh(Refresh refresh) {
         try {
             return refresh(refresh, Occasion.AFTER_LOCK, HibernateSession::checkAtCommit);
         } catch (RuntimeException e) {
-            throw forbidCommit(e);
+            throw Sessions.forbidCommit(e);
         }
     }
 
+    @Override
     public void refreshAfterOwnCommit(Refresh refresh) {
         refresh(refresh, Occasion.AFTER_OWN_COMMIT, HibernateSession::checkAtCommit);
     }
 
-    /** Returns false if unsaved changes have kept it from reloading all that is stale. */
+    @Override
     public boolean refreshWithoutFlush(Refresh refresh, Consumer<Runnable> atCommit) {
         return refresh(refresh, Occasion.AHEAD_OF_LOCK, atCommit);
     }
@@ -214,28 +195,19 @@ public record HibernateSession(SessionImplementor session) {
         if (SpringThread.canObserveEnd()) SpringThread.beforeCommit(check);
     }
 
-    /** The program may catch the conflict, and go on with entities that are partly reloaded. Returns the conflict. */
-    public static RuntimeException forbidCommit(RuntimeException conflict) {
-        if (SpringThread.canObserveEnd()) SpringThread.forbidCommit(conflict);
-        return conflict;
-    }
-
-    public HibernateEarlier watchEntities(Refresh refresh) {
+    @Override
+    public Earlier watchEntities(Refresh refresh) {
         return new HibernateEarlier(session, refresh);
     }
 
-    public static boolean isDeclaredEntity(Class<?> type) {
-        return type.isAnnotationPresent(Entity.class) || type.isAnnotationPresent(MappedSuperclass.class);
-    }
-
     /** Tells whether any entity of the persistence unit is of this type. */
-    public boolean maps(Class<?> type) {
+    boolean maps(Class<?> type) {
         EntityManager entities = session;
         return entities.getMetamodel().getEntities().stream()
                 .anyMatch(each -> each.getJavaType() != null && type.isAssignableFrom(each.getJavaType()));
     }
 
-    /** Until the transaction ends, reads go past the second-level cache, which other machines do not update. */
+    @Override
     public void bypassSharedCache() {
         if (!session.getCacheMode().isGetEnabled() || !SpringThread.canObserveEnd()) return;
         session.setProperty(RETRIEVE_MODE, CacheRetrieveMode.BYPASS);

@@ -3,7 +3,6 @@ package holdfast.internal.spring.sessions;
 
 import holdfast.HoldfastException;
 import holdfast.internal.jdbc.Reload;
-import holdfast.internal.spring.hibernate.HibernateEarlier;
 import holdfast.internal.values.Refresh;
 import java.util.List;
 
@@ -11,7 +10,7 @@ import java.util.List;
 public final class EarlierEntities {
     private final boolean hadChanges = Sessions.haveChanges();
     /** Null before the first attempt. */
-    private List<HibernateEarlier> sessions;
+    private List<EntitySession.Earlier> sessions;
 
     public void beginAttempt(Refresh refresh, Reload reload) {
         if (hadChanges && !Sessions.haveChanges()) {
@@ -22,10 +21,10 @@ public final class EarlierEntities {
         }
         reload.afterLock();
         if (sessions == null) sessions = Sessions.watchEntities(refresh);
-        else for (HibernateEarlier each : sessions) each.renew();
+        else for (EntitySession.Earlier each : sessions) each.renew();
     }
 
     public void requireNoLostChange() {
-        for (HibernateEarlier each : sessions) each.requireNoLostChange();
+        for (EntitySession.Earlier each : sessions) each.requireNoLostChange();
     }
 }

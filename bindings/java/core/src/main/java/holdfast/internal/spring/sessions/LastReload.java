@@ -5,7 +5,6 @@ import holdfast.internal.guards.LockedRows;
 import holdfast.internal.guards.TransactionOwner;
 import holdfast.internal.jdbc.Database;
 import holdfast.internal.jdbc.Shards;
-import holdfast.internal.spring.hibernate.HibernateSession;
 import holdfast.internal.spring.thread.SpringThread;
 import holdfast.internal.values.Refresh;
 import java.sql.Connection;
@@ -18,18 +17,18 @@ final class LastReload implements TransactionSynchronization {
     /** Null unless that reload has been complete. */
     private Reading latest;
 
-    private record Reading(HibernateSession session, Refresh refresh, String snapshot) {}
+    private record Reading(EntitySession session, Refresh refresh, String snapshot) {}
 
     private LastReload() {}
 
-    static void refreshUnlessCurrent(HibernateSession session, Refresh refresh) {
+    static void refreshUnlessCurrent(EntitySession session, Refresh refresh) {
         String snapshot = snapshotOf(session);
         if (snapshot == null) session.refresh(refresh);
         else ofTransaction().refresh(new Reading(session, refresh, snapshot));
     }
 
     /** Returns null unless the session has entities, and its snapshot can be told from any other. */
-    private static String snapshotOf(HibernateSession session) {
+    private static String snapshotOf(EntitySession session) {
         if (!SpringThread.canObserveEnd() || session.isEmpty()) return null;
         return SpringThread.connections().stream()
                 .filter(session::commits)

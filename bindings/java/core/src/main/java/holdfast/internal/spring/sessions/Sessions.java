@@ -3,8 +3,6 @@ package holdfast.internal.spring.sessions;
 
 import holdfast.HoldfastException;
 import holdfast.internal.base.Libraries;
-import holdfast.internal.spring.hibernate.HibernateEarlier;
-import holdfast.internal.spring.hibernate.HibernateSession;
 import holdfast.internal.spring.thread.SpringThread;
 import holdfast.internal.values.Refresh;
 import java.sql.Connection;
@@ -18,9 +16,10 @@ import org.springframework.util.ClassUtils;
 
 /**
  * The sessions of MyBatis and JPA that Spring has bound to the calling thread. They answer reads from their caches, and
- * delay writes. This class needs only spring-tx, and asks those libraries that the program has.
+ * delay writes. This class needs only spring-tx, and asks each {@link Orm} that the program has.
  */
 public final class Sessions {
+    private static final List<Orm> ORMS = findOrms();
     private static final boolean REPORTS_SAVEPOINTS =
             ClassUtils.hasMethod(TransactionSynchronization.class, "savepointRollback", Object.class);
 
@@ -34,6 +33,18 @@ public final class Sessions {
 
     private Sessions() {}
 
+    /** The classes are found by their names, because only they may need their libraries. */
+    private static List<Orm> findOrms() {
+        List<Orm> orms = new ArrayList<>();
+        if (Libraries.HAS_MYBATIS) orms.add(Libraries.create(Orm.class, "spring.mybatis.MyBatisOrm"));
+        if (Libraries.HAS_RECENT_HIBERNATE) orms.add(Libraries.create(Orm.class, "spring.hibernate.HibernateOrm"));
+        return List.copyOf(orms);
+    }
+
+    private static List<EntitySession> bound() {
+        return ORMS.stream().flatMap(each -> each.sessions().stream()).toList();
+    }
+
     /** Keeps the sessions from answering with what they have read before the lock. */
     public static void refresh(Refresh refresh) {
         new SessionsReload(refresh).afterLock();
@@ -44,72 +55,67 @@ public final class Sessions {
         refresh(refresh, session -> session.refreshAfterOwnCommit(refresh));
     }
 
-    static void refresh(Refresh refresh, Consumer<HibernateSession> step) {
+    static void refresh(Refresh refresh, Consumer<EntitySession> step) {
         if (refresh.isLockOnly() && refresh.classes().isEmpty()) return;
         if (Libraries.HAS_HIBERNATE && !Libraries.HAS_RECENT_HIBERNATE) requireKnown();
         refresh.classes().forEach(Sessions::requireEntity);
         clearQueryCaches();
-        if (!Libraries.HAS_RECENT_HIBERNATE) return;
-        HibernateSession.bound().forEach(step);
+        bound().forEach(step);
     }
 
-    /** Without a session, nothing tells whether some entity implements an interface or is mapped in XML. */
+    /** The program may catch the conflict, and go on with entities that are partly reloaded. Returns the conflict. */
+    public static RuntimeException forbidCommit(RuntimeException conflict) {
+        if (SpringThread.canObserveEnd()) SpringThread.forbidCommit(conflict);
+        return conflict;
+    }
+
     private static void requireEntity(Class<?> type) {
-        if (Libraries.HAS_RECENT_HIBERNATE) {
-            List<HibernateSession> sessions = HibernateSession.bound();
-            if (sessions.isEmpty() || HibernateSession.isDeclaredEntity(type)) return;
-            if (sessions.stream().anyMatch(each -> each.maps(type))) return;
-        }
+        if (ORMS.stream().anyMatch(each -> each.mayMap(type))) return;
         String text = "refresh names " + type.getName() + ", which is neither an entity of JPA nor a supertype of one; "
                 + "name the entity's class, and read any other object again yourself under the lock";
         throw HoldfastException.of("HF_EINVALID", text);
     }
 
     /** Notes the sessions' entities, for the retries of a call. */
-    static List<HibernateEarlier> watchEntities(Refresh refresh) {
-        if (!Libraries.HAS_RECENT_HIBERNATE) return List.of();
-        return HibernateSession.bound().stream()
-                .map(each -> each.watchEntities(refresh))
-                .toList();
+    static List<EntitySession.Earlier> watchEntities(Refresh refresh) {
+        return bound().stream().map(each -> each.watchEntities(refresh)).toList();
     }
 
     /** The part of {@link #refresh} that sends nothing, and leaves entities alone. */
     public static void clearQueryCaches() {
         if (SpringThread.canObserveEnd()) TransactionSynchronizationManager.registerSynchronization(GUARDED);
-        if (Libraries.HAS_MYBATIS) MyBatisSessions.clearCaches();
-        if (Libraries.HAS_STATELESS) StatelessBypass.afterLock();
+        ORMS.forEach(Orm::clearCaches);
+    }
+
+    /** Sends the statements that wait in a batch. */
+    public static void flushStatements() {
+        ORMS.forEach(Orm::flushStatements);
     }
 
     /** Sends the changes of entities that the commit would send. */
     public static void flushEntities() {
-        if (Libraries.HAS_RECENT_HIBERNATE) HibernateSession.bound().forEach(HibernateSession::flushBeforeCommit);
+        bound().forEach(EntitySession::flushBeforeCommit);
     }
 
     /** Tells whether each session of JPA is known to keep its connection beyond the commit. */
     public static boolean keepConnections() {
-        if (hasUnknown()) return false;
-        return !Libraries.HAS_RECENT_HIBERNATE
-                || HibernateSession.bound().stream().allMatch(HibernateSession::keepsConnection);
+        return !hasUnknown() && bound().stream().allMatch(EntitySession::keepsConnection);
     }
 
     /** Tells whether a session occupies a connection, as after a read under open-in-view. */
     public static boolean occupyConnection() {
-        return Libraries.HAS_RECENT_HIBERNATE
-                && HibernateSession.bound().stream().anyMatch(HibernateSession::hasConnection);
+        return bound().stream().anyMatch(EntitySession::hasConnection);
     }
 
     /** Tells whether a session may have cached a value. */
     public static boolean mayHaveRead() {
-        return (Libraries.HAS_MYBATIS && MyBatisSessions.isInUse())
-                || (Libraries.HAS_RECENT_HIBERNATE
-                        && HibernateSession.bound().stream().anyMatch(HibernateSession::hasEntities));
+        return ORMS.stream().anyMatch(Orm::mayHaveRead);
     }
 
     /** Describes the writes that the database has not seen yet. If two such lists differ, so do the writes. */
     public static List<Object> unsentWrites() {
         List<Object> writes = new ArrayList<>();
-        if (Libraries.HAS_MYBATIS) writes.addAll(MyBatisSessions.batches());
-        if (Libraries.HAS_RECENT_HIBERNATE) HibernateSession.bound().forEach(each -> writes.addAll(each.changes()));
+        ORMS.forEach(each -> writes.addAll(each.unsentWrites()));
         return writes;
     }
 
@@ -120,15 +126,14 @@ public final class Sessions {
 
     /** Tells whether entities have unsaved changes. */
     static boolean haveChanges() {
-        return Libraries.HAS_RECENT_HIBERNATE
-                && HibernateSession.bound().stream().anyMatch(HibernateSession::hasUnsavedChanges);
+        return bound().stream().anyMatch(EntitySession::hasUnsavedChanges);
     }
 
     /** Runs a commit that must not save the changes of entities. */
     public static void withoutFlush(Runnable commit) {
         List<Runnable> undo = new ArrayList<>();
         try {
-            if (Libraries.HAS_RECENT_HIBERNATE) HibernateSession.bound().forEach(each -> undo.add(each.suspendFlush()));
+            bound().forEach(each -> undo.add(each.suspendFlush()));
             commit.run();
         } finally {
             undo.forEach(Runnable::run);
@@ -137,33 +142,29 @@ public final class Sessions {
 
     /** Refuses a work that may have read from a second-level cache. */
     static void requireCacheBypass() {
-        if (Libraries.HAS_MYBATIS) MyBatisSessions.requireCacheBypass();
-        if (Libraries.HAS_STATELESS) StatelessBypass.require();
+        ORMS.forEach(Orm::requireCacheBypass);
     }
 
     /** Returns the bean, or a stand-in that reads past its second-level cache under a lock. */
     public static Object withCacheBypass(Object bean) {
-        return Libraries.HAS_STATELESS ? StatelessBypass.around(bean) : bean;
+        Object result = bean;
+        for (Orm each : ORMS) result = each.withCacheBypass(result);
+        return result;
     }
 
     /** Refuses a work that has changed entities outside its transaction. */
     public static void requireInTransaction() {
-        if (Libraries.HAS_RECENT_HIBERNATE) HibernateSession.bound().forEach(HibernateSession::requireInTransaction);
+        bound().forEach(EntitySession::requireInTransaction);
     }
 
     /** Returns the session through which Spring commits the transaction, or null. */
-    public static HibernateSession committing() {
-        if (!Libraries.HAS_RECENT_HIBERNATE) return null;
-        return HibernateSession.bound().stream()
-                .filter(HibernateSession::commits)
-                .findFirst()
-                .orElse(null);
+    public static EntitySession committing() {
+        return bound().stream().filter(EntitySession::commits).findFirst().orElse(null);
     }
 
     /** Returns the session that commits this connection, or null. */
-    public static HibernateSession committing(Connection connection) {
-        if (!Libraries.HAS_RECENT_HIBERNATE) return null;
-        return HibernateSession.bound().stream()
+    public static EntitySession committing(Connection connection) {
+        return bound().stream()
                 .filter(each -> each.commits(connection))
                 .findFirst()
                 .orElse(null);
@@ -171,11 +172,11 @@ public final class Sessions {
 
     /** Refuses a read-only transaction, whose commit would leave the changes of entities out. */
     public static void requireWritable() {
-        if (Libraries.HAS_RECENT_HIBERNATE) HibernateSession.bound().forEach(HibernateSession::requireWritable);
+        bound().forEach(EntitySession::requireWritable);
     }
 
     private static boolean hasUnknown() {
-        if (Libraries.HAS_RECENT_HIBERNATE) return HibernateSession.hasOtherProvider();
+        if (Libraries.HAS_RECENT_HIBERNATE) return ORMS.stream().anyMatch(Orm::hasOtherProvider);
         return Libraries.HAS_SPRING_JPA
                 && !SpringThread.resources(EntityManagerHolder.class).isEmpty();
     }
@@ -194,7 +195,7 @@ public final class Sessions {
         }
     }
 
-    static boolean isGuarded() {
+    public static boolean isGuarded() {
         return SpringThread.canObserveEnd()
                 && TransactionSynchronizationManager.getSynchronizations().contains(GUARDED);
     }

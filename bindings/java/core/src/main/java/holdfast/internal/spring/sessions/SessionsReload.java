@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: MIT
 package holdfast.internal.spring.sessions;
 
-import holdfast.internal.base.Libraries;
 import holdfast.internal.jdbc.Reload;
-import holdfast.internal.spring.hibernate.HibernateSession;
 import holdfast.internal.spring.thread.SpringThread;
 import holdfast.internal.values.Refresh;
 import java.sql.Connection;
@@ -14,7 +12,7 @@ import java.util.List;
 public final class SessionsReload implements Reload {
     private final Refresh refresh;
     /** Null unless a session has reloaded ahead. */
-    private HibernateSession ahead;
+    private EntitySession ahead;
 
     /** For the commit. A call may begin its transaction again, which loses those that were scheduled. */
     private final List<Runnable> checks = new ArrayList<>();
@@ -29,8 +27,8 @@ public final class SessionsReload implements Reload {
 
     @Override
     public boolean uses(Connection connection) {
-        if (!Libraries.HAS_RECENT_HIBERNATE || !SpringThread.commits(connection)) return false;
-        HibernateSession session = Sessions.committing(connection);
+        if (!SpringThread.commits(connection)) return false;
+        EntitySession session = Sessions.committing(connection);
         return session != null && session.hasEntities(refresh);
     }
 
@@ -59,7 +57,7 @@ public final class SessionsReload implements Reload {
 
     @Override
     public void afterLock() {
-        if (conflict != null) throw HibernateSession.forbidCommit(conflict);
+        if (conflict != null) throw Sessions.forbidCommit(conflict);
         checks.forEach(SpringThread::beforeCommit);
         Sessions.refresh(refresh, session -> {
             if (isConfirmed && session.equals(ahead)) session.bypassSharedCache();

@@ -3,7 +3,6 @@ package holdfast.internal.spring.transactions;
 
 import holdfast.HoldfastException;
 import holdfast.internal.base.Causes;
-import holdfast.internal.base.Libraries;
 import holdfast.internal.guards.LockedRows;
 import holdfast.internal.guards.OwnedScope;
 import holdfast.internal.jdbc.Reload;
@@ -12,7 +11,6 @@ import holdfast.internal.spring.locks.JoinedLocks;
 import holdfast.internal.spring.locks.SpringRivals;
 import holdfast.internal.spring.locks.SpringUnguarded;
 import holdfast.internal.spring.sessions.EarlierEntities;
-import holdfast.internal.spring.sessions.MyBatisSessions;
 import holdfast.internal.spring.sessions.Sessions;
 import holdfast.internal.spring.thread.RouteWatch;
 import holdfast.internal.spring.thread.SpringConnections;
@@ -130,7 +128,7 @@ public final class ManagerTransaction extends OwnedTransaction {
         SpringConnections.requireNoSecondConnection(dataSource);
         Sessions.requireInTransaction();
         entities.requireNoLostChange();
-        if (Libraries.HAS_MYBATIS) MyBatisSessions.flush();
+        Sessions.flushStatements();
         if (!locks.terms.isGuarded()) locks.grants.forEach(SpringUnguarded::requireHeld);
     }
 

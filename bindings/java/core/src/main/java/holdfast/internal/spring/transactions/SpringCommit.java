@@ -6,8 +6,8 @@ import static org.springframework.transaction.support.TransactionSynchronization
 import holdfast.HoldfastException;
 import holdfast.internal.guards.OwnedScope;
 import holdfast.internal.jdbc.SqlErrors;
-import holdfast.internal.spring.hibernate.HibernateSession;
-import holdfast.internal.spring.hibernate.LastStep;
+import holdfast.internal.spring.sessions.EntitySession;
+import holdfast.internal.spring.sessions.LastStep;
 import holdfast.internal.spring.sessions.Sessions;
 import holdfast.internal.spring.thread.SpringHooks;
 import java.sql.SQLException;
@@ -80,7 +80,7 @@ final class SpringCommit {
 
     /** After a failure in Hibernate's commit, only a session that still has its connection can abandon the scope. */
     private void schedule(LastStep step) {
-        HibernateSession session = Sessions.committing();
+        EntitySession session = Sessions.committing();
         if (session == null) {
             afterSpringsCallbacks(() -> take(step, true));
         } else if (!scope.database.isMysql || session.keepsConnection()) {

@@ -4,7 +4,7 @@ package holdfast.internal.spring.transactions;
 import static org.springframework.transaction.support.TransactionSynchronizationManager.registerSynchronization;
 
 import holdfast.internal.guards.LockedRows;
-import holdfast.internal.spring.hibernate.HibernateSession;
+import holdfast.internal.spring.sessions.EntitySession;
 import holdfast.internal.spring.sessions.Sessions;
 import holdfast.internal.spring.thread.SpringThread;
 import org.springframework.transaction.support.TransactionSynchronization;
@@ -30,7 +30,7 @@ final class SpringProof implements TransactionSynchronization {
 
     static void schedule(LockedRows rows) {
         boolean losesConnection = rows.database.isMysql && !Sessions.keepConnections();
-        HibernateSession session = Sessions.committing(rows.database.connection);
+        EntitySession session = Sessions.committing(rows.database.connection);
         SpringProof proof = new SpringProof(rows, losesConnection, session != null && !losesConnection);
         registerSynchronization(proof);
         if (session != null) session.afterCallbacks(isLast -> proof.require());

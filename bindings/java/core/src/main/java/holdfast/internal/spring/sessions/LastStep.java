@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-package holdfast.internal.spring.hibernate;
+package holdfast.internal.spring.sessions;
 
 /** Holdfast's last statement before the commit. */
 public interface LastStep {

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MIT
-package holdfast.internal.spring.sessions;
+package holdfast.internal.spring.mybatis;
 
 import holdfast.HoldfastException;
 import holdfast.internal.guards.LockIn;
+import holdfast.internal.spring.sessions.Sessions;
 import org.apache.ibatis.cache.Cache;
 import org.apache.ibatis.cache.CacheKey;
 import org.apache.ibatis.cache.decorators.BlockingCache;

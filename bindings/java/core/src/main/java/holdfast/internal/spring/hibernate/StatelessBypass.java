@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MIT
-package holdfast.internal.spring.sessions;
+package holdfast.internal.spring.hibernate;
 
 import holdfast.HoldfastException;
+import holdfast.internal.spring.sessions.Sessions;
 import holdfast.internal.spring.thread.SpringThread;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.InvocationTargetException;
