@@ -125,12 +125,7 @@ abstract class Habits {
     }
 
     <T> T underLock(Callable<T> work) throws Exception {
-        store.asLock(id).lock();
-        try {
-            return work.call();
-        } finally {
-            store.asLock(id).unlock();
-        }
+        return Support.under(store.asLock(id), work);
     }
 
     String depositAsRival() throws Exception {

@@ -9,7 +9,6 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import holdfast.Grant;
 import holdfast.Option;
 import holdfast.SpringGuards;
-import holdfast.ThreadLock;
 import holdfast.spring.Locked;
 import holdfast.spring.Once;
 import holdfast.spring.TransactionLock;
@@ -86,13 +85,7 @@ class LockOnlyTest extends Habits {
     }
 
     private <T> T underLockOnly(Callable<T> work) throws Exception {
-        ThreadLock lock = store.asLock(id, Option.lockOnly());
-        lock.lock();
-        try {
-            return work.call();
-        } finally {
-            lock.unlock();
-        }
+        return Support.under(store.asLock(id, Option.lockOnly()), work);
     }
 
     @Test

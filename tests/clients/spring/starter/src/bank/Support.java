@@ -20,6 +20,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.Lock;
 import javax.sql.DataSource;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.function.Executable;
@@ -136,6 +137,15 @@ final class Support {
 
     static int balanceIn(DataSource tenant) {
         return new JdbcTemplate(tenant).queryForObject("SELECT balance FROM wallet", Integer.class);
+    }
+
+    static <T> T under(Lock lock, Callable<T> work) throws Exception {
+        lock.lock();
+        try {
+            return work.call();
+        } finally {
+            lock.unlock();
+        }
     }
 
     /** An application with a {@link Teller} on this data source. */

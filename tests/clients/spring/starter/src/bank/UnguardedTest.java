@@ -5,6 +5,7 @@ import static bank.Support.assertCode;
 import static bank.Support.balanceIn;
 import static bank.Support.inBackground;
 import static bank.Support.inCrowd;
+import static bank.Support.under;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assertions.assertEquals;
@@ -31,15 +32,6 @@ class UnguardedTest {
 
     private int deposit() {
         return new JdbcTemplate(source).update("UPDATE wallet SET balance = ?", balanceIn(source) + 1);
-    }
-
-    private static <T> T under(ThreadLock lock, Callable<T> work) throws Exception {
-        lock.lock();
-        try {
-            return work.call();
-        } finally {
-            lock.unlock();
-        }
     }
 
     @Test
