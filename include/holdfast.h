@@ -649,6 +649,7 @@ HF_API int hf_force(hf_lock *lock, int64_t wait_ms, const hf_stop *stop, hf_erro
  *    offset_ms must not be positive.
  *  - An acquire belongs to the period in which it begins, however long it waits or works. Each period has its own mark,
  *    tries, request and result. The mark outlasts its period; keep_ms can only make it last longer.
+ *  - Without `period`, a wait of HF_FOREVER ends with that period, and gives HF_BUSY. That holds for hf_force() too.
  *  - An edited cron expression may have a past time before the job's last success, or in its place. An acquire for it
  *    gets HF_DONE, with that success's period, and its result while the mark lasts. `period` or hf_force() runs it.
  *  - An acquire without `zone` returns HF_EINVALID if the zone of the last run gives a cron expression other times. So

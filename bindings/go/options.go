@@ -192,7 +192,8 @@ func Request(body []byte) Option {
 
 // Every makes [Store.Once], or [Transact] with a [Key], do the work once in each period. With a cron expression such
 // as "0 3 * * 1-5", a period lasts from one scheduled time to the next. Otherwise the period is "minute",
-// "hour", "day", "week", "month", "quarter", "year", or a length such as "15m".
+// "hour", "day", "week", "month", "quarter", "year", or a length such as "15m". Without [Wait] or [Period], a call
+// waits at most until its period ends, and then returns [ErrBusy].
 func Every(period string) Option { return func(r *request) { r.Every = &period } }
 
 // Zone sets the time zone of the periods of [Every], such as "Europe/Berlin". The default is $TZ, or else the host's

@@ -92,8 +92,9 @@ static int report(const struct latch *latch, struct outcome *outcome)
     if (status == HF_BUSY && run->options.quiet)
         return CODE_BUSY;
     if (run->options.mode == MODE_ONCE)
-        log_message("%s was not started because of --after%s: %s; store %s", run->escaped_name,
-                    periodic_is_too_late(run) ? ", and its period is long over" : "", latch->last.text, run->store);
+        log_message("%s was not started because of --after%s: %s; store %s%s", run->escaped_name,
+                    periodic_is_too_late(run) ? ", and its period is long over" : "", latch->last.text, run->store,
+                    status == HF_BUSY ? periodic_wait_advice(run) : "");
     else
         log_message("%s; store %s", latch->last.text, run->store);
     return status == HF_BUSY ? CODE_BUSY : CODE_GAVE_UP;

@@ -30,6 +30,7 @@ struct run {
     hf_lock             *place; /* of --supersede; see supersede.h */
     hf_grant             grant;
     int64_t              began_us;       /* start of the wait */
+    int64_t              period_end_ms;  /* the wait ends then, since 1970; 0: -w decides */
     int64_t              granted_us;     /* time of the grant; 0 before it */
     bool                 stands_by;      /* this turn of --standby is not the first */
     bool                 was_refused;    /* the store refused the turn before, and the log has the reason */
@@ -90,6 +91,11 @@ void periodic_await_records(struct run *run, struct outcome *outcome);
 
 /* periodic.c: returns the end of the call's period, or 0 for an invalid schedule. It needs no store. */
 int64_t periodic_end_ms(const struct run_options *options);
+
+/* periodic.c: lets the waits of a call without -w and --period end with its period. The second function returns the
+ * end of the message for such a wait, or an empty text. */
+void        periodic_limit_wait(struct run *run);
+const char *periodic_wait_advice(const struct run *run);
 
 /* periodic.c: whether an acquire would fail, because the mark of its period may have come and gone. */
 bool periodic_is_too_late(const struct run *run);

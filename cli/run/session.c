@@ -194,6 +194,8 @@ int session_open(struct run *run, struct outcome *outcome)
         code = check_nested(run);
     if (code < 0 && run->options.mode != MODE_WAIT)
         code = make_lock(run);
+    if (code < 0)
+        periodic_limit_wait(run);
     if (code < 0 && !log_start_thread())
         code = log_errno("cannot start a thread");
     return code;

@@ -169,6 +169,8 @@ static int check_and_forget(forget *f, int64_t wait_ms)
     hf__client_lock(lock->client);
     hf__forced_claim_release(lock);
     hf__client_unlock(lock->client);
+    if (wait_ms == HF_FOREVER && lock->extension != NULL)
+        wait_ms = lock->extension->default_wait_ms(lock);
     f->until_us = hf__after_ms(hf__now_us(), wait_ms);
     return lock->extension != NULL ? forget_period(f) : forget_name(f);
 }

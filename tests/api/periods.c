@@ -310,7 +310,23 @@ static void a_close_releases_the_claim_of_a_force(hf_client *a, hf_client *b)
     }
 }
 
+static void a_wait_without_a_limit_ends_with_the_period(hf_client *a, hf_client *b)
+{
+    hf_lock *hung = must_once(a, "hung", HF_ONCE_OPTIONS(.every = "500ms"), NULL);
+    hf_lock *later = must_once(b, "hung", HF_ONCE_OPTIONS(.every = "500ms"), NULL);
+    hf_error err;
+
+    must_acquire(hung, WAIT_MS);
+    assert_status_err(HF_BUSY, hf_acquire(later, HF_FOREVER, NULL, &err), &err);
+    assert_non_null(strstr(err.text, "period has ended"));
+    assert_status(HF_BUSY, hf_acquire(hung, HF_FOREVER, NULL, NULL));
+    assert_status(HF_BUSY, hf_force(later, HF_FOREVER, NULL, NULL));
+    hf_free(hung);
+    hf_free(later);
+}
+
 static const struct CMUnitTest tests[] = {
+    PAIR_CASE(a_wait_without_a_limit_ends_with_the_period, probe_once),
     PAIR_CASE(a_close_releases_the_claim_of_a_force, probe_once),
     PAIR_CASE(a_force_keeps_the_run_for_its_handle, probe_once),
     PAIR_CASE(a_named_period_is_made_up_once, probe_once),

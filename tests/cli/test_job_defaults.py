@@ -5,7 +5,7 @@ import subprocess
 from datetime import datetime, timedelta
 
 import pytest
-from conftest import AWAIT_GO, CLOSED_ADDRESS
+from conftest import AWAIT_GO, CLOSED_ADDRESS, until
 from test_cron import cron, days  # noqa: F401
 from test_days import BERLIN, daily
 
@@ -145,3 +145,25 @@ def test_a_job_waits_for_its_store_until_its_period_ends(days):
         waiting.wait(1)
     days.at("03-02 03:00")
     assert box.wait(waiting) == 69
+
+
+@pytest.mark.parametrize("options", [(), ("--force",), ("--queue=9",), ("--after=import",)])
+def test_calls_behind_a_hung_run_end_with_their_period(sandbox, options):
+    hung = sandbox.hold("job", "--every=1s", subcommand="once", script=AWAIT_GO)
+    for _ in range(2):
+        call = sandbox.run("once", "--every=1s", *options, "job", "echo", "ran")
+        assert (call.code, call.out) == (75, b"") and b"period has ended; to wait longer, give it -w" in call.err
+    until(lambda: sandbox.code("jobs", "--check") == 82, "the check fails")
+    sandbox.touch("go")
+    assert sandbox.wait(hung) == 0
+
+
+@pytest.mark.parametrize("option", ["--wait=1m", "--period=2020-01-01T00:00:00Z"])
+def test_a_wait_or_a_period_of_its_own_outlasts_the_period(sandbox, option):
+    sandbox.hold("job", script=AWAIT_GO)
+    call = sandbox.start("once", "--every=* * * * * *", "--keep=366d", option, "job", "true")
+    sandbox.await_waiter("job")
+    with pytest.raises(subprocess.TimeoutExpired):
+        call.wait(1.5)
+    sandbox.touch("go")
+    assert sandbox.wait(call) == 0

@@ -125,6 +125,25 @@ def test_periods_do_not_overlap(bank, name):
         pytest.fail("entered")
 
 
+@only("sqlite3-session", "psycopg-django")
+def test_a_wait_behind_a_hung_run_ends_with_the_period(bank, local, name):
+    lock = local.lock(name)
+    calls = [
+        local.once(name, every="1s"),
+        local.once(name, every="1s").transaction(bank.db),
+        local.once(name + "b", every="1s").transaction(bank.db, lock=lock),
+        holdfast.once_in(bank.db, name + "c", every="1s", lock=lock),
+    ]
+    with ThreadPoolExecutor(1) as hung:
+        assert hung.submit(lock.acquire).result()
+        try:
+            for call in calls:
+                with pytest.raises(holdfast.Busy), call:
+                    pytest.fail("entered")
+        finally:
+            hung.submit(lock.release).result()
+
+
 @only("")
 @pytest.mark.parametrize("shift", [-1, 1])
 def test_an_edited_time_repeats_nothing(bank, name, shift):

@@ -50,6 +50,19 @@ int64_t periodic_end_ms(const struct run_options *options)
     return period.end_ms;
 }
 
+void periodic_limit_wait(struct run *run)
+{
+    const struct run_options *options = &run->options;
+
+    if (options->mode == MODE_ONCE && options->period == NULL && options->wait_ms == HF_FOREVER)
+        run->period_end_ms = once_period(run).end_ms;
+}
+
+const char *periodic_wait_advice(const struct run *run)
+{
+    return run->period_end_ms != 0 ? "; this call's period has ended; to wait longer, give it -w" : "";
+}
+
 bool periodic_is_too_late(const struct run *run)
 {
     if (run->options.mode != MODE_ONCE || run->options.every == NULL || run->options.period != NULL)

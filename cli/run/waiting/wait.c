@@ -47,9 +47,11 @@ struct wait {
 
 int64_t run_wait_left_ms(const struct run *run)
 {
-    int64_t left_ms = run->options.wait_ms - (clock_now_us() - run->began_us) / 1000;
-
-    return run->options.wait_ms == HF_FOREVER ? HF_FOREVER : left_ms > 0 ? left_ms : HF_NOWAIT;
+    if (run->period_end_ms != 0)
+        return MAX(run->period_end_ms - clock_epoch_ms(), HF_NOWAIT);
+    if (run->options.wait_ms == HF_FOREVER)
+        return HF_FOREVER;
+    return MAX(run->options.wait_ms - (clock_now_us() - run->began_us) / 1000, HF_NOWAIT);
 }
 
 int run_ended(const struct run *run, struct outcome *outcome, int ended_by)
@@ -488,8 +490,9 @@ static int log_busy(const struct wait *wait)
     char             *text = holder->pid != 0 || holder->host[0] != '\0' ? holder_format(holder) : NULL;
 
     if (!run->options.quiet)
-        log_message("%s is held%s%s%s; not acquired in store %s", run->escaped_name, text != NULL ? " " : "",
-                    text != NULL ? text : "", wait->queue_full ? ", and its queue is full" : "", run->store);
+        log_message("%s is held%s%s%s; not acquired in store %s%s", run->escaped_name, text != NULL ? " " : "",
+                    text != NULL ? text : "", wait->queue_full ? ", and its queue is full" : "", run->store,
+                    wait->queue_full ? "" : periodic_wait_advice(run));
     free(text);
     return CODE_BUSY;
 }

@@ -75,6 +75,7 @@ struct hf__acquire {
     bool     needs_undo;                 /* the store may have the claim */
     bool     refused;                    /* at least one attempt was refused */
     bool     far_back;                   /* in the store's queue, with no notification or failure since */
+    bool     waits_for_period;           /* the extension has set until_us */
     bool     watching;
     bool     yields;      /* the next attempt yields to waiters of other clients */
     bool     handed_over; /* a releasing thread sent the last attempt */

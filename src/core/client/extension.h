@@ -21,8 +21,11 @@ typedef struct hf__beside {
     hf_request requests[2];
 } hf__beside;
 
-/* All functions but the last run under the mutex. */
+/* All functions but the first and the last run under the mutex. */
 typedef struct hf__extension {
+    /* Returns the wait of a call that begins now with HF_FOREVER. */
+    int64_t (*default_wait_ms)(const hf_lock *lock);
+
     /* These two return an enum hf__acquire_next. The first begins an acquire that has just occupied the handle. */
     int (*begin)(struct hf__acquire *a, int64_t now_us);
     int (*on_reply)(struct hf__acquire *a, int64_t now_us);

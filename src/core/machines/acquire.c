@@ -32,6 +32,10 @@ int hf__acquire_begin(hf__acquire *a, hf_lock *lock, int64_t wait_ms, bool by_ha
 
     a->lock = lock;
     a->begun_us = hf__now_us();
+    if (wait_ms == HF_FOREVER && lock->extension != NULL) {
+        wait_ms = lock->extension->default_wait_ms(lock);
+        a->waits_for_period = true;
+    }
     a->until_us = hf__after_ms(a->begun_us, wait_ms);
     a->budget_us = hf__after_ms(a->until_us, client->server_timeout_ms);
     if (bounds != NULL) {

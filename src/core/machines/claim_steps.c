@@ -119,6 +119,8 @@ static int finish(hf__acquire *a, int status)
     a->status = status;
     if (status == HF_BUSY)
         hf__fail_busy(a->lock, &a->holder, a->place, &a->err);
+    if (status == HF_BUSY && a->waits_for_period)
+        hf__note_period_end(&a->err);
     if (a->cancelled && status != HF_OK && status != HF_CANCELLED)
         a->lock->cancel_next = true; /* the cancel came too late, so it applies to the next acquire */
     DL_DELETE(a->lock->acquires, a);

@@ -4,6 +4,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "base/error.h"
 #include "base/name.h"
@@ -27,6 +28,14 @@ int hf__fail_busy(const hf_lock *lock, const hf_holder *holder, int64_t place, h
     hf__fail(err, HF_BUSY, "\"%s\" is held by %s%s", name, holder_text, queue);
     err->holder = *holder;
     return HF_BUSY;
+}
+
+void hf__note_period_end(hf_error *err)
+{
+    size_t len = strlen(err->text);
+
+    snprintf(err->text + len, sizeof err->text - len,
+             "; this call's period has ended; to wait longer, give the call a wait of its own");
 }
 
 /* A refusal counts until the request after it has had half of its time. */

@@ -35,6 +35,16 @@ static int name_period(hf__job_handle *job, const char *label, hf_error *err)
     return HF_OK;
 }
 
+/* Behind a run that hangs, the calls of all later periods would otherwise wait, each with a connection. */
+static int64_t default_wait_ms(const hf_lock *lock)
+{
+    const hf__job_handle *job = hf__job_handle_of(lock);
+
+    if (job->named.label[0] != '\0')
+        return HF_FOREVER;
+    return hf__ms_until(hf__job_current_period(job).end_ms * HF_US_PER_MS, hf__wall_us());
+}
+
 static void free_job(void *state)
 {
     hf__job_handle *job = state;
@@ -44,6 +54,7 @@ static void free_job(void *state)
 }
 
 static const hf__extension extension = {
+    .default_wait_ms = default_wait_ms,
     .begin = hf__job_acquire_begin,
     .on_reply = hf__job_acquire_on_reply,
     .on_failure = hf__job_acquire_on_failure,

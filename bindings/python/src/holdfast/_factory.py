@@ -267,7 +267,8 @@ class Factory:
                 that was missed. The default is the current period.
             force: If true, the mark is removed first, so that work which is done or given up runs again.
             options: The options of `lock()` except `reentrant`. For example, `timeout` limits the wait for another
-                caller's run, and by default that wait has no limit.
+                caller's run, and by default that wait has no limit. With `every`, it ends with the call's period,
+                unless `period` is given.
         """
         fields: dict[str, Any] = {
             "keep_ms": duration_ms("keep", keep),

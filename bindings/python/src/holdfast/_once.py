@@ -21,7 +21,8 @@ from ._guards.transactions.waits import limit_of
 from ._job import Job
 from ._lock import Lock, check_lock
 from ._metrics.meter import Meter
-from ._options import Seconds
+from ._options import FOREVER, Seconds
+from ._periods import limit_to_period, period_of
 from ._transaction import Refresh, Transaction
 lazy from ._guards.support.shield import Shielded
 
@@ -174,15 +175,22 @@ class _Form:
     def _meter(self) -> Meter:
         return (self._lock or self._once._template)._meter()
 
+    def _new_job(self, flow: Flow) -> Job:
+        job = Job(self._once._template, in_database=True)
+        spec = job._lock._targets[0][1]
+        if self._lock and spec.every and not spec.period and job._lock._wait_ms == FOREVER:
+            limit_to_period(flow, self._lock, period_of(spec))
+        return job
+
     def _begin(self, flow: Flow) -> AbstractContextManager[Job]:
         """The lock comes first, so that a failed wait for it costs the job no try."""
-        attempt = partial(_attempt, Job(self._once._template, in_database=True))
+        attempt = partial(_attempt, self._new_job(flow))
         complete(flow.require_idle(may_ask=True))
         return self._lock._around_transaction(flow, attempt, []) if self._lock else attempt(flow, None, [])
 
     @asynccontextmanager
     async def _begin_async(self, flow: Flow) -> AsyncIterator[Job]:
-        job, lock = Job(self._once._template, in_database=True), self._lock
+        job, lock = self._new_job(flow), self._lock
         await flow.require_idle(may_ask=True)
         around = lock._around_transaction_async(flow) if lock else _without_lock()
         async with around as (_, stamps), _attempt_async(job, flow, stamps):

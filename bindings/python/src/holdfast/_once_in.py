@@ -2,7 +2,7 @@
 """Work that is done once, by a row in the application's database alone."""
 
 from collections.abc import AsyncIterator, Callable, Sequence
-from contextlib import AbstractAsyncContextManager, AbstractContextManager, asynccontextmanager, closing
+from contextlib import AbstractAsyncContextManager, AbstractContextManager, asynccontextmanager
 from datetime import tzinfo
 from functools import partial
 from typing import Any, Literal, TypedDict, Unpack, overload
@@ -19,7 +19,6 @@ from ._guards.transactions.waits import limit_of
 from ._lock import Lock, check_lock
 from ._metrics.meter import Meter
 from ._metrics.process import this_process
-from ._native import Claim, Client
 from ._options import (
     DATABASE_KEEP_MAX_MS,
     STORE_KEEP_MAX_MS,
@@ -33,6 +32,7 @@ from ._options import (
     period_text,
     zone_name,
 )
+from ._periods import limit_to_period, period_of
 from ._request import Request, Requester, encode_request
 from ._transaction import Refresh, Transaction
 lazy from ._guards.support.shield import Shielded
@@ -76,12 +76,6 @@ class DatabaseJob(_result.Outcome):
         return self._stored
 
 
-def _period_of(spec: Spec) -> Period | None:
-    """Return the job's period. The library's calendar needs a handle, so this makes one in a `memory:` store."""
-    with closing(Client("memory:", None, 0, 0)) as client:
-        return Claim(client, spec).period
-
-
 class _Form:
     _stores_result = True
 
@@ -105,7 +99,7 @@ class _Form:
             return None
         keep_ms = min(self._keep_ms, STORE_KEEP_MAX_MS)
         spec = self._calendar._replace(name=self._name, request=self._request, keep_ms=keep_ms)
-        return _period_of(spec._replace(begun_ms=begun_ms))
+        return period_of(spec._replace(begun_ms=begun_ms))
 
     def _scope(
         self, period: Period | None, flow: Flow, _lock: object, stamps: Sequence[str]
@@ -117,9 +111,15 @@ class _Form:
             scope.covering = covering_labels(period, self._calendar.offset_ms, self._period)
         return scope
 
-    def _begin(self, flow: Flow) -> AbstractContextManager[DatabaseJob]:
+    def _choose_period(self, flow: Flow) -> Period | None:
         """Choose the period before the wait for the lock, which must not move the call into the next period."""
-        scope = partial(self._scope, self._period())
+        period = self._period()
+        if self._lock and self._calendar and not self._calendar.period:
+            limit_to_period(flow, self._lock, period)
+        return period
+
+    def _begin(self, flow: Flow) -> AbstractContextManager[DatabaseJob]:
+        scope = partial(self._scope, self._choose_period(flow))
         if self._lock is None:
             return scope(flow, None, [])
         complete(flow.end_reading())
@@ -127,7 +127,7 @@ class _Form:
         return self._lock._around_transaction(flow, scope, [])
 
     def _begin_async(self, flow: Flow) -> AbstractAsyncContextManager[DatabaseJob]:
-        scope = partial(self._scope, self._period())
+        scope = partial(self._scope, self._choose_period(flow))
         return self._locked_async(flow, self._lock, scope) if self._lock else Shielded(scope(flow, None, []))
 
     @asynccontextmanager

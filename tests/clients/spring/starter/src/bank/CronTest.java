@@ -4,11 +4,16 @@ package bank;
 import static bank.Support.await;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import holdfast.HoldfastException;
+import holdfast.Store;
 import holdfast.spring.LockContext;
 import holdfast.spring.Once;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.ExecutionException;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -82,6 +87,20 @@ class CronTest {
                     .run(context -> context.getBean(Job.class).run());
         }
         assertThat(RUNS).hasSize(1);
+    }
+
+    @Test
+    void aWaitBehindAHungRunEndsWithThePeriod() {
+        String name = Support.newName();
+        application("* * * * * *", "job.name=" + name).run(context -> {
+            try (var _ = context.getBean(Store.class).lock(name)) {
+                assertThat(CompletableFuture.runAsync(context.getBean(Job.class)::run))
+                        .failsWithin(Duration.ofSeconds(30))
+                        .withThrowableOfType(ExecutionException.class)
+                        .withCauseInstanceOf(HoldfastException.Busy.class);
+            }
+        });
+        assertThat(RUNS).isEmpty();
     }
 
     @Test

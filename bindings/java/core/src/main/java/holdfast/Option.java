@@ -304,7 +304,8 @@ public final class Option {
     }
 
     /**
-     * Does the work once in each period. A call belongs to the period in which it begins. Give {@link #jvmZone} or
+     * Does the work once in each period. A call belongs to the period in which it begins, and waits at most until that
+     * period ends, unless it has {@link #waitAtMost} or {@link #period}. Give {@link #jvmZone} or
      * {@link #zone} too, because periods follow the host's time zone by default. A call with neither option fails with
      * {@code HF_EINVALID} if the JVM's zone differs from the host's. On Windows, Java cannot make that comparison.
      *

@@ -152,8 +152,8 @@ public @interface Once {
     /**
      * How long a call waits for a run elsewhere, before it fails with {@link holdfast.HoldfastException.Busy}.
      *
-     * @return a duration. The default is 10 seconds, or a day with {@code @Scheduled}. With {@link #skipIfBusy}, a call
-     *     does not wait by default
+     * @return a duration. The default is 10 seconds, but a periodic method with {@code @Scheduled} waits until its
+     *     period ends, and another scheduled one for a day. With {@link #skipIfBusy}, a call does not wait by default
      */
     String waitAtMost() default "";
 

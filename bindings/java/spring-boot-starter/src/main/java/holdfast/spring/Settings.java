@@ -3,6 +3,8 @@ package holdfast.spring;
 
 import holdfast.HoldfastException;
 import holdfast.Option;
+import holdfast.internal.bridge.Bridge;
+import holdfast.internal.values.Options;
 import java.lang.reflect.Method;
 import java.time.DateTimeException;
 import java.time.Duration;
@@ -265,6 +267,7 @@ final class Settings {
         ZoneId zone = once.zone().isEmpty() ? zoneOfScheduler(zoneOfSchedules()) : parseZone(resolve(once.zone()));
         if (schedules.stream().anyMatch(this::isTurnedOn) && hasScheduling()) Zones.check(zone, method);
         onceOptions.add(Option.every(every));
+        if (wait == WAIT_OF_JOB) onceOptions.add(Bridge.option(Options.WAITS_FOR_PERIOD, true));
         boolean hasNoZone = once.zone().isEmpty() && zoneOfSchedules().isEmpty();
         onceOptions.add(hasNoZone ? Option.jvmZone() : Option.zone(zone));
         if (offset != null) onceOptions.add(Option.offset(offset));

@@ -22,6 +22,7 @@ final class Acquisition {
     private final List<String> names;
     private final Map<String, Object> request;
     private final boolean isFirm;
+    private final boolean waitsForPeriod;
     private final Moment called;
     private final Refresh refresh;
 
@@ -41,6 +42,7 @@ final class Acquisition {
         }
         request.remove(Options.LOCK_ONLY);
         isFirm = request.remove(Options.FIRM) != null;
+        waitsForPeriod = request.remove(Options.WAITS_FOR_PERIOD) != null && !request.containsKey("period");
         called = request.remove(Options.CALLED) instanceof Moment moment ? moment : Moment.now();
     }
 
@@ -117,7 +119,9 @@ final class Acquisition {
         if (request.containsKey(Options.REQUEST) && lacksDigests(agent.ready.join())) {
             throw HoldfastException.of("HF_EAGENT", "the agent is too old; install the agent of this client's release");
         }
-        Lease lease = agent.acquire(request);
+        Map<String, Object> sent = new HashMap<>(request);
+        if (waitsForPeriod && hasTime()) sent.remove("wait");
+        Lease lease = agent.acquire(sent);
         try {
             return new GrantState(agent, lease, names, Agents.await(lease.reply), refresh);
         } catch (InterruptedException e) {

@@ -60,6 +60,7 @@ public final class Terms {
             case "wait",
                     "retries",
                     Options.CALLED,
+                    Options.WAITS_FOR_PERIOD,
                     Options.LOCK_IN,
                     Options.UNGUARDED,
                     Options.REFRESH,

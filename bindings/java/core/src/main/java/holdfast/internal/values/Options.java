@@ -19,6 +19,9 @@ public final class Options {
     /** The member with the moment whose period a postponed call belongs to. The agent gets it as "age". */
     public static final String CALLED = "called";
 
+    /** The member that leaves a job's wait for its grant to the agent, which ends that wait with the period. */
+    public static final String WAITS_FOR_PERIOD = "waitsForPeriod";
+
     /** The member with the names of the transaction locks that a call of {@code Transactions} takes first. */
     public static final String LOCK_IN = "lockIn";
 
