@@ -30,6 +30,7 @@ extern const hf__dialect  hf__mysql_dialect;
 #ifdef HF_STORE_POSTGRES
 extern const hf_store_ops hf__postgresql_ops, hf__postgres_ops;
 extern const hf__dialect  hf__postgres_dialect;
+extern const char         hf__postgres_revoke[];
 #endif
 #ifdef HF_STORE_REDIS
 extern const hf_store_ops hf__redis_ops, hf__rediss_ops, hf__redis_unix_ops;
@@ -83,17 +84,18 @@ static const hf_store_ops *const built_in[] = {
 static const struct {
     const char        *scheme;
     const char *const *tables, *const *view;
+    const char *rights; /* statements that follow the view */
 } sql_schemas[] = {
 #ifdef HF_STORE_SQLITE
-    {"sqlite", &hf__sqlite_schema, NULL},
+    {"sqlite", &hf__sqlite_schema, NULL, ""},
 #endif
 #ifdef HF_STORE_MYSQL
-    {"mysql", &hf__mysql_dialect.schema, &hf__mysql_dialect.view},
+    {"mysql", &hf__mysql_dialect.schema, &hf__mysql_dialect.view, ""},
 #endif
 #ifdef HF_STORE_POSTGRES
-    {"postgresql", &hf__postgres_dialect.schema, &hf__postgres_dialect.view},
+    {"postgresql", &hf__postgres_dialect.schema, &hf__postgres_dialect.view, hf__postgres_revoke},
 #endif
-    {NULL, NULL, NULL},
+    {NULL, NULL, NULL, NULL},
 };
 
 /* All of Holdfast's schemes, and the packages needed to build each. The build defines HF_PACKAGES_*, which are
@@ -230,8 +232,9 @@ static void make_schemas(void)
 {
     for (size_t i = 0; i < COUNT(sql_schemas); i++)
         if (sql_schemas[i].scheme != NULL)
-            snprintf(schemas[i], SCHEMA_SIZE, "%s;\n%s%s", *sql_schemas[i].tables,
-                     sql_schemas[i].view != NULL ? *sql_schemas[i].view : "", sql_schemas[i].view != NULL ? ";\n" : "");
+            snprintf(schemas[i], SCHEMA_SIZE, "%s;\n%s%s%s", *sql_schemas[i].tables,
+                     sql_schemas[i].view != NULL ? *sql_schemas[i].view : "", sql_schemas[i].view != NULL ? ";\n" : "",
+                     sql_schemas[i].rights);
 }
 
 const char *hf_schema(const char *scheme)

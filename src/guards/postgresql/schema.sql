@@ -1,7 +1,7 @@
 -- Holdfast's guards for PostgreSQL: see holdfast-guards(7). This is one statement, so it is applied whole or not at all.
 DO $schema$
 DECLARE
-    revision CONSTANT int := 12; -- rises with each change of this schema
+    revision CONSTANT int := 13; -- rises with each change of this schema
     here     CONSTANT oid := (SELECT oid FROM pg_namespace WHERE nspname = current_schema());
     go_on    CONSTANT text := format('start afresh: CREATE TABLE %s.holdfast_afresh (id int)', here::regnamespace);
     receipt        text[];
@@ -15,6 +15,8 @@ BEGIN
 \ir schema/before_install.sql
 
 \ir schema/tables.sql
+
+\ir schema/web_roles.sql
 
 \ir schema/helpers.sql
 

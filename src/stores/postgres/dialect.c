@@ -6,6 +6,8 @@
  */
 #include "stores/postgres/dialect.h"
 
+#include "stores/postgres/anonymous.h"
+
 #define NOW "(extract(epoch FROM clock_timestamp())*1000000)::bigint"
 #define NO_CLIENT "'\\x00000000000000000000000000000000'::bytea"
 
@@ -82,6 +84,13 @@ static const char view[] =
     "    row_number() OVER (PARTITION BY c.name ORDER BY c.ticket) AS place\n"
     "  FROM holdfast_claim c WHERE c.mode <> 0\n"
     "    AND c.expires_us > (extract(epoch FROM clock_timestamp()) * 1000000)::bigint) q";
+
+const char hf__postgres_revoke[] =
+    "DO $$ DECLARE web name; BEGIN\n"
+    "  FOR web IN SELECT rolname FROM pg_roles WHERE rolname IN " HF__PG_WEB_ROLES " AND rolname <> current_user LOOP\n"
+    "    EXECUTE format('REVOKE ALL ON " HF__PG_STORE_TABLES " FROM %I', web);\n"
+    "  END LOOP;\n"
+    "END $$;\n";
 
 #define PLACE "c.ticket,c.id,c.kind,c.mode,c.capacity,c.weight,c.expires_us,c.client,0,0"
 #define HOLDER "c.host,c.program,c.note,c.pid,(CASE WHEN c.entered_us>0 THEN c.entered_us ELSE c.queued_us END)/1000"

@@ -194,17 +194,35 @@ def test_an_anonymous_account_is_named(shop):
 
 
 @only("postgresql")
-def test_the_default_rights_of_supabase_are_named(tmp_path):
+def test_the_default_rights_of_supabase_are_taken_away(tmp_path):
     shop = new_database(tmp_path)
     shop("CREATE ROLE anon; ALTER DEFAULT PRIVILEGES IN SCHEMA public GRANT ALL ON TABLES TO anon")
     apply_schema(shop.url)
     apply_schema(shop.url, output(HOLDFAST, "schema", "postgresql"))
-    shop("ALTER TABLE holdfast_guards ENABLE ROW LEVEL SECURITY")
+    assert "anonymous" not in dangers(shop.url, "--store", shop.url)
+    shop("GRANT ALL ON ALL TABLES IN SCHEMA public TO anon; ALTER TABLE holdfast_guards ENABLE ROW LEVEL SECURITY")
     assert remedy(shop.url, "anonymous") == "REVOKE ALL ON holdfast_done FROM anon"
     shop(remedy(shop.url, "anonymous"))
     output(HOLDFAST, "once", "--keep=1d", "--store", shop.url, "job", "true")
     shop(dangers(shop.url, "--store", shop.url)["anonymous"].partition(" send ")[2])
     assert "anonymous" not in dangers(shop.url, "--store", shop.url)
+
+
+@only("postgresql")
+@pytest.mark.parametrize(("revision", "is_closed"), [(11, True), (13, False)])
+def test_an_upgrade_closes_the_tables_to_the_web_once(tmp_path, revision, is_closed):
+    def may_read(role):
+        return shop(f"SELECT has_table_privilege('{role}', 'holdfast_done', 'SELECT')")[0][0]
+
+    shop = new_database(tmp_path)
+    for role in "web_anon", "authenticated", "cashier":
+        shop(f"DO $$ BEGIN CREATE ROLE {role}; EXCEPTION WHEN duplicate_object THEN END $$")
+    shop("ALTER DEFAULT PRIVILEGES IN SCHEMA public GRANT ALL ON TABLES TO cashier")
+    apply_schema(shop.url)
+    shop("GRANT ALL ON holdfast_done TO web_anon; GRANT SELECT, INSERT, UPDATE ON holdfast_done TO authenticated")
+    shop(f"COMMENT ON FUNCTION holdfast_schema_digest IS 'revision {revision}, digest other'")
+    apply_schema(shop.url)
+    assert [may_read(role) for role in ("web_anon", "authenticated", "cashier")] == [not is_closed, True, True]
 
 
 @only("postgresql")

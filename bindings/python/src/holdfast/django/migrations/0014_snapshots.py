@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""Keeps a lock from opening MySQL's snapshot, and lets pruning follow the rows that calls add."""
+"""Keeps a lock from opening MySQL's snapshot, lets pruning follow the added rows, and closes the tables to the web."""
 
 from .._installation import Installation
 
