@@ -28,8 +28,15 @@
     "  KEY holdfast_mark_expiry (expires_us)\n"                                                                        \
     ") ENGINE=InnoDB ROW_FORMAT=DYNAMIC"
 
-/* The row of holdfast_meta is inserted last, so its presence proves that the tables of ordinary locks exist. */
+#define OWN_TABLES "FROM information_schema.tables WHERE table_schema = DATABASE() AND table_name"
+
+/* The row of holdfast_meta is inserted last, so its presence proves that the tables of ordinary locks exist. The traces
+ * are read first, because another client may be creating the tables. A wrong value of sql_notes raises the error. */
 static const char schema[] =
+    "SET @holdfast_traces = (SELECT GROUP_CONCAT(table_name SEPARATOR ', ') " OWN_TABLES "\n"
+    "  IN " HF__DB_TRACES ");\n"
+    "SET sql_notes = IF(@holdfast_traces IS NULL OR EXISTS (SELECT 1 " OWN_TABLES " = 'holdfast_lock'),\n"
+    "  IF(@@sql_notes, 'ON', 'OFF'), CONCAT('" HF__DB_DROPPED "', @holdfast_traces));\n"
     "CREATE TABLE IF NOT EXISTS holdfast_lock (\n"
     "  name VARBINARY(1024) NOT NULL PRIMARY KEY COMMENT 'bytes, compared as such',\n"
     "  tail BIGINT NOT NULL COMMENT 'the last ticket: it only rises'\n"

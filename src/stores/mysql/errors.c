@@ -90,6 +90,7 @@ static bool is_permanent(unsigned number)
     case 1049: /* no such database, table or column */
     case 1146:
     case 1054:
+    case 1231: /* a setting's value is wrong, as in the schema's check for dropped tables */
     case 1064: /* the server does not know a statement */
     case 1235:
         return true;

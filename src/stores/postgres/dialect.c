@@ -31,6 +31,11 @@
 
 /* The row of holdfast_meta is inserted last, so its presence proves that the tables of ordinary locks exist. */
 static const char schema[] =
+    "WITH own AS (SELECT relname::text FROM pg_class JOIN pg_namespace n ON n.oid = relnamespace\n"
+    "  WHERE nspname = current_schema() AND relname LIKE 'holdfast%')\n"
+    "SELECT current_setting('" HF__DB_DROPPED "' || string_agg(relname, ', ')) AS dropped\n"
+    "FROM own WHERE relname IN " HF__DB_TRACES "\n"
+    "  AND NOT EXISTS (SELECT FROM own WHERE relname = 'holdfast_lock') HAVING count(*) > 0;\n"
     "CREATE TABLE IF NOT EXISTS holdfast_lock (\n"
     "  name bytea PRIMARY KEY,\n"
     "  tail bigint NOT NULL,      -- the last ticket, which only rises\n"

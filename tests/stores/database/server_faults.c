@@ -234,24 +234,34 @@ static void the_documented_privileges_are_enough(void **state)
     assert_status(HF_OK, hf_close(a, 10000)); /* delivers the pending release */
 }
 
-/* The message says how to create the tables. */
-static void missing_tables_are_reported_with_create_no(void **state)
+static void must_be_refused(const char *url, const char *advice)
 {
-    (void)state;
-    char       url[200];
-    hf_client *a;
+    hf_client *client;
     hf_error   err;
 
+    assert_status_err(HF_EREFUSED, hf_open(&client, url, DB_OPTIONS(), &err), &err);
+    assert_false(hf_error_is_temporary(&err));
+    if (strstr(err.text, advice) == NULL)
+        fail_msg("%s", err.text);
+}
+
+/* A migration tool drops the tables that it does not know. Each message says how to go on. */
+static void dropped_tables_come_back_only_without_a_trace(void **state)
+{
+    (void)state;
+    char url[200];
+
     snprintf(url, sizeof url, "%s?create=no", test_url);
-    db_do("DROP VIEW IF EXISTS holdfast_view");
-    db_do("DROP TABLE holdfast_claim");
-    db_do("DROP TABLE holdfast_lock");
-    db_do("DROP TABLE holdfast_meta");
-    assert_status_err(HF_EREFUSED, hf_open(&a, url, DB_OPTIONS(), &err), &err);
-    assert_non_null(strstr(err.text, "holdfast schema"));
+    db_do("DROP TABLE holdfast_claim, holdfast_lock, holdfast_meta CASCADE");
+    must_be_refused(url, "holdfast schema");
+    must_be_refused(server.url, "holdfast_mark");
+    db_do("DROP TABLE holdfast_mark");
+    if (!server.postgres) {
+        must_be_refused(server.url, "to start afresh, also drop holdfast_view");
+        db_do("DROP VIEW holdfast_view");
+    }
     must_close(db_open(server.url));
-    assert_status_err(HF_OK, hf_open(&a, url, DB_OPTIONS(), &err), &err);
-    must_close(a);
+    must_close(db_open(url));
 }
 
 /* An operator at an SQL prompt sees the holders and the waiters. */
@@ -322,7 +332,7 @@ static int run_cases(void)
         cmocka_unit_test_teardown(the_view_shows_holders_and_waiters, free_handles),
         cmocka_unit_test_teardown(time_zones_have_no_effect, free_handles),
         cmocka_unit_test_teardown(the_documented_privileges_are_enough, free_handles),
-        cmocka_unit_test_teardown(missing_tables_are_reported_with_create_no, free_handles),
+        cmocka_unit_test_teardown(dropped_tables_come_back_only_without_a_trace, free_handles),
     };
     int failed;
 

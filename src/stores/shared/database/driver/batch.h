@@ -15,6 +15,12 @@
 #include "stores/shared/sql/row.h"
 
 /* The SQL of one kind of server. */
+/* A schema begins by failing with this text and the names of these traces, if one exists without holdfast_lock. That
+ * table is created first. New tables would let finished work run again. The text has no semicolon, at which a driver
+ * may split a batch. */
+#define HF__DB_TRACES "('holdfast_claim','holdfast_mark','holdfast_meta','holdfast_view')"
+#define HF__DB_DROPPED "holdfast: the tables of this store were dropped. Restore them, or to start afresh, also drop "
+
 typedef struct hf__dialect {
     const char *const *statements;                 /* by enum hf__db_statement; ?1.. are the arguments */
     const char        *schema;                     /* creates the tables */
