@@ -60,7 +60,7 @@ foreach(store redis:HF_TEST_REDIS mysql:MARIADB_FOUND postgresql:POSTGRES_FOUND 
   string(REGEX MATCH "(.*):(.*)" store ${store})
   if(${CMAKE_MATCH_2})
     hf_test_command(NAME cli-passwords-${CMAKE_MATCH_1}
-                    COMMAND with_store ${CMAKE_MATCH_1} env HF_STORE=@URL@ ${passwords}::test_a_wrong_separator
+                    COMMAND with_store ${CMAKE_MATCH_1} env HF_STORE=@URL@ ${passwords} -k "wrong_separator or empty_password"
                     TIMEOUT 240 ENV ${env} LONG)
   endif()
 endforeach()

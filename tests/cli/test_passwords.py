@@ -113,3 +113,13 @@ def test_a_wrong_separator(sandbox, form):
     agent = sandbox.start("serve", stdin=subprocess.PIPE, bufsize=0)
     agent.stdin.write(json.dumps(hello).encode() + b"\n")
     assert SECRET not in agent.stdout.readline().decode()
+
+
+if os.environ.get("HF_STORE"):
+
+    @pytest.mark.parametrize("form", ["{scheme}://{user}:@{rest}", "{url}?password=", "{scheme}://{user}:@{rest}?password="])
+    def test_an_empty_password_means_none(box, form):
+        scheme, user, rest = re.fullmatch(r"(\w+)://(?:(\w+)@)?(.*)", box.store).groups("")
+        url = form.format(scheme=scheme, user=user, rest=rest, url=box.store)
+        box.hold(box.name)
+        assert box.code("run", "--store", url, "-n", box.name, "true") == 75

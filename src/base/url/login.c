@@ -15,10 +15,19 @@ const hf__url_option hf__login_options[] = {
     {NULL},
 };
 
+static void drop_if_empty(char **field)
+{
+    if (*field == NULL || (*field)[0] != '\0')
+        return;
+    free(*field);
+    *field = NULL;
+}
+
 static int take(char **field, const char *text, const char *name, hf_error *err)
 {
-    if (text == NULL || (*field != NULL && strcmp(*field, text) == 0))
+    if (text == NULL || (*field != NULL && (text[0] == '\0' || strcmp(*field, text) == 0)))
         return HF_OK;
+    drop_if_empty(field);
     if (*field != NULL)
         return hf__fail(err, HF_EINVALID, "the store URL has one %s before its '@' and another in %s=; remove one",
                         name, name);
@@ -41,6 +50,9 @@ int hf__login_settle(hf__login *login, const hf_url *url, const char *variable, 
 
     if (url != NULL && (status = take(&login->user, url->user, "user", err)) == HF_OK)
         status = take(&login->password, url->password, "password", err);
+    drop_if_empty(&login->user);
+    if (login->user == NULL || login->file_name != NULL) /* otherwise the user logs in without a password */
+        drop_if_empty(&login->password);
     if (status != HF_OK || login->password != NULL)
         return status;
     if (login->file_name != NULL)

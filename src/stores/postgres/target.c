@@ -278,7 +278,7 @@ static int add_own(hf__pg_target *target, const hf_url *rest, hf_error *err)
         status = add_once(target, "user", target->login.user, "username", err);
     if (status == HF_OK)
         status = add_once(target, "dbname", target->database, "database", err);
-    if (status == HF_OK && value_of(target, "password") == NULL)
+    if (status == HF_OK && (value_of(target, "password") == NULL || *value_of(target, "password") == '\0'))
         status = hf__login_settle(&target->login, NULL, NULL, err);
     return status == HF_OK ? check_search_path(target, err) : status;
 }

@@ -42,13 +42,12 @@ static int read_tls(hf__tls_config *tls, const hf_url *url, hf_error *err)
 
 static int read_login(hf__login *login, const hf_url *url, hf_error *err)
 {
-    hf_url userinfo = {.user = url->user, .password = url->password};
-    int    status;
+    int status = hf__login_settle(login, url, NULL, err);
 
-    if (userinfo.password != NULL && userinfo.password[0] == '\0')
-        userinfo.password = NULL;
-    if ((status = hf__login_settle(login, &userinfo, NULL, err)) != HF_OK)
+    if (status != HF_OK)
         return status;
+    if (login->password != NULL && login->password[0] == '\0' && login->file == NULL)
+        hf__login_finish(login); /* etcd has no login without a password */
     if ((login->password != NULL) != (login->user != NULL) || (login->file_name != NULL && login->file == NULL))
         return hf__fail(err, HF_EINVALID,
                         "a login needs a user and one password: user:password@host, or user@host with password-file=");

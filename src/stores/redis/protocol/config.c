@@ -53,14 +53,6 @@ static int copy(char **to, const char *from, hf_error *err)
     return *to != NULL ? HF_OK : hf__url_no_memory(err);
 }
 
-/* An empty value is usually a variable that was not set, or a password that `holdfast run` has removed. */
-static int refuse_if_empty(const char *value, const char *prefix, const char *name, hf_error *err)
-{
-    if (value == NULL || value[0] != '\0')
-        return HF_OK;
-    return hf__fail(err, HF_EINVALID, "the option \"%s%s\" of the redis URL is empty", prefix, name);
-}
-
 /* ---- location ---- */
 
 static int parse_hosts(hf__redis_config *config, const hf_url *url, hf_error *err)
@@ -142,11 +134,9 @@ static int parse_location(hf__redis_config *config, const hf_url *url, hf_error 
 static int settle_login(hf__login *login, const hf_url *url, hf_error *err)
 {
     const char *prefix = url != NULL ? "" : "sentinel-", *variable = url != NULL ? PASSWORD_ENV : SENTINEL_PASSWORD_ENV;
-    int         status;
+    int         status = hf__login_settle(login, url, variable, err);
 
-    if ((status = refuse_if_empty(login->user, prefix, "user", err)) != HF_OK ||
-        (status = refuse_if_empty(login->password, prefix, "password", err)) != HF_OK ||
-        (status = hf__login_settle(login, url, variable, err)) != HF_OK)
+    if (status != HF_OK)
         return status;
     if (login->file != NULL && login->password[0] == '\0')
         return hf__fail(err, HF_EINVALID, "the password file %s has an empty first line", login->file_name);
@@ -167,7 +157,9 @@ static int settle_client_name(hf__redis_config *config, const hf_store_env *env,
         if (*p <= ' ' || *p > '~')
             return hf__fail(err, HF_EINVALID, "the option \"client-name\" takes printable ASCII without blanks");
     if (config->client_name != NULL)
-        return refuse_if_empty(config->client_name, "", "client-name", err);
+        return config->client_name[0] != '\0'
+                   ? HF_OK
+                   : hf__fail(err, HF_EINVALID, "the option \"client-name\" of the redis URL is empty");
     snprintf(made, sizeof made, "holdfast:%.31s:%lld", env->program != NULL ? env->program : "", (long long)env->pid);
     for (char *p = made; *p != '\0'; p++)
         if (*p <= ' ' || *p > '~')
