@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include <holdfast/guard.h>
 
@@ -146,6 +147,35 @@ static void add_origin(const hf_client *client, struct report *report)
     add(&finding, report);
 }
 
+/* Whether every user may enter each folder above a regular file, and read that file. */
+static bool is_public(const char *file)
+{
+    char       *path = realpath(file, NULL);
+    struct stat info;
+    bool        is_open = path != NULL && stat(path, &info) == 0 && S_ISREG(info.st_mode) && (info.st_mode & S_IROTH);
+
+    for (char *slash; is_open && (slash = strrchr(path, '/')) != path;) {
+        *slash = '\0';
+        is_open = stat(path, &info) == 0 && (info.st_mode & S_IXOTH);
+    }
+    free(path);
+    return is_open;
+}
+
+static void add_password(struct report *report)
+{
+    struct store_origin origin = store_origin();
+    hf_finding          finding = {HF_NOTABLE, "password", ""};
+
+    if (!origin.has_password || !is_public(origin.name))
+        return;
+    snprintf(finding.text, sizeof(finding.text),
+             "every user can read the password in %.140s; move it to a private file and name that by password-file=, "
+             "or chmod o-r this one",
+             origin.name);
+    add(&finding, report);
+}
+
 /* If the check fails midway, the findings so far are still printed, because they may explain the failure. */
 static int print_findings(struct report *report, int status, const hf_error *err)
 {
@@ -162,8 +192,10 @@ static int check_store(hf_client *client, struct report *report, hf_error *err)
 {
     report->part = "store";
     int status = hf_check(client, add, report, err);
-    if (status == HF_OK || report->found > 0)
+    if (status == HF_OK || report->found > 0) {
         add_origin(client, report);
+        add_password(report);
+    }
     if (status == HF_OK && report->options->production)
         status = hf_check_with_grant(client, NULL, 0, add, report, err);
     return status == HF_OK && report->options->deadlocks ? check_deadlocks(client, report, err) : status;

@@ -6,7 +6,7 @@
 
 /* Without INFO, nothing shows that Redis keeps its writes. */
 #define LOST_WRITES "persistence,appendfsync,rewrites,durability,synchronous,replication,min-replicas,INFO"
-#define OF_STORES "origin,writers,anonymous"
+#define OF_STORES "origin,writers,anonymous,flushes,password"
 #define OF_DATABASES "commits,failover,engines,replica,trial,locks,pruning,holders"
 
 bool production_forbids(const char *topic)

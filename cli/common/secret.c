@@ -201,6 +201,14 @@ void secret_remove(char *url)
     memcpy(url, shown, strnlen(shown, length));
 }
 
+bool secret_is_in(const char *url)
+{
+    char shown[2 * HF_URL_SIZE];
+
+    snprintf(shown, sizeof(shown), "%s", url);
+    return strcmp(hf_redact_url(shown, sizeof(shown)), url) != 0;
+}
+
 char *secret_take_environment(void)
 {
     char *url = getenv("HOLDFAST_STORE");

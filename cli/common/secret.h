@@ -11,6 +11,9 @@ char *secret_take(char *url);
 /* Also removes a password that a typo has misplaced. The result is for display, and may no longer name the store. */
 void secret_remove(char *url);
 
+/* Returns true if the URL has a password that is not empty. */
+bool secret_is_in(const char *url);
+
 /* Applies secret_take() to $HOLDFAST_STORE, so that no child inherits the password. Returns NULL if it is unset. */
 char *secret_take_environment(void);
 

@@ -73,6 +73,7 @@ static int choose_by_file(char **url, enum store_need need)
     if (origin.name == NULL)
         return choose_unnamed(url, need);
     origin.is_file = true;
+    origin.has_password = secret_is_in(text);
     *url = secret_take(text);
     return *url != NULL ? -1 : log_errno("cannot start");
 }

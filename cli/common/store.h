@@ -25,6 +25,7 @@ int store_choose(char **url, enum store_need need);
 struct store_origin {
     const char *name;         /* "--store", "HOLDFAST_STORE" or the file's; NULL if no store is named */
     bool        is_file;      /* it is the store file */
+    bool        has_password; /* in that file's URL */
     char        mistake[128]; /* why the unnamed file is unfit here, or empty */
 };
 

@@ -3,6 +3,8 @@
 
 import contextlib
 import json
+import tempfile
+from pathlib import Path
 
 import pytest
 from redis_sandbox import RedisSandbox
@@ -37,3 +39,27 @@ def test_a_user_without_info_passes(redis):
     redis.server.command("ACL", "SETUSER", "app", "on", ">secret", "~*", "&*", "+@all", "-@dangerous")
     redis.use(redis.server.url(user="app:secret@"))
     assert "not checked" in notes(redis)["INFO"]
+
+
+@pytest.mark.parametrize("command", ["FLUSHDB", "FLUSHALL"])
+def test_a_flush_is_a_danger(redis, command):
+    redis.server.command(command)
+    assert "RESETSTAT" in notes(redis)["flushes"] and redis.run("doctor", "--production").code == 78
+    redis.server.command("CONFIG", "RESETSTAT")
+    assert redis.run("doctor", "--production").code == 0
+
+
+@pytest.mark.parametrize(
+    "login, folder_mode, file_mode, code",
+    [("app:secret@", 0o755, 0o644, 78), ("app:secret@", 0o755, 0o640, 0), ("app:secret@", 0o750, 0o644, 0),
+     ("", 0o755, 0o644, 0), (":@", 0o755, 0o644, 0)],
+)  # fmt: skip
+def test_a_password_that_every_user_can_read_is_a_danger(redis, login, folder_mode, file_mode, code):
+    redis.server.command("ACL", "SETUSER", "app", "on", ">secret", "~*", "&*", "+@all")
+    with tempfile.TemporaryDirectory(dir="/tmp") as folder:
+        file = Path(folder, "store")
+        file.write_text(redis.server.url(user=login))
+        file.chmod(file_mode)
+        file.parent.chmod(folder_mode)
+        doctor = redis.run("doctor", "--production", env=dict(redis.env, HOLDFAST_STORE="", HOLDFAST_STORE_FILE=file))
+    assert doctor.code == code and b"secret" not in doctor.out

@@ -99,6 +99,29 @@ static void report_writers(hf__check *check, const char *info)
                    "lock; see docs/stores/managed.md");
 }
 
+/* A command that was only ever refused has "calls=0". */
+static bool was_called(const char *stats, const char *field)
+{
+    char text[32];
+
+    return hf__info_text(stats, field, text, sizeof text)[0] != '\0' &&
+           strncmp(text, "calls=0,", strlen("calls=0,")) != 0;
+}
+
+/* An application's cache may share the server. The counts do not say which database was flushed. */
+static void report_flushes(hf__check *check)
+{
+    int         status;
+    redisReply *reply = hf__admin_command(check->admin, HF__WORDS("INFO", "commandstats"), &status);
+
+    if (reply != NULL && reply->type == REDIS_REPLY_STRING &&
+        (was_called(reply->str, "cmdstat_flushdb") || was_called(reply->str, "cmdstat_flushall")))
+        hf__report(check->findings, HF_NOTABLE, "flushes",
+                   "this server has been flushed, as a cache is, and a flush of this database deletes all locks and "
+                   "marks; give the locks their own server, or send CONFIG RESETSTAT if it cannot happen again");
+    freeReplyObject(reply);
+}
+
 static int report_info(hf__check *check)
 {
     char        save[256];
@@ -119,6 +142,7 @@ static int report_info(hf__check *check)
     report_sync_in_rewrite(check, reply->str);
     report_writers(check, reply->str);
     freeReplyObject(reply);
+    report_flushes(check);
     return HF_OK;
 }
 
