@@ -3,7 +3,7 @@
 
 An outcome is right if it equals that of the control without any overlap, where the rival runs first or last. A refusal
 is right if the rival's work has committed and none of the program's has, and if the rule calls it a conflict. The
-rule's one limit is a decision from before the lock, on a row that the work does not write.
+rule's one limit is a decision from before the lock, on a row without a version.
 """
 
 import asyncio

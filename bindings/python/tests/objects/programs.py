@@ -30,10 +30,8 @@ class Program(NamedTuple):
 
     @property
     def decides_early(self):
-        """Whether the work rests on a decision about a row that it does not write, and that the rival changes."""
+        """Whether the work rests on a decision about a row without a version, which the rival changes meanwhile."""
         step, pk = self.rival
-        if step == "refund":
-            return ("check_order",) in self.steps[: self.rival_at] and not self._writes_order
         decision, work = ("approve_price", pk), ("pay_price", pk)
         if step != "raise_line" or decision not in self.steps or work not in self.steps:
             return False
@@ -41,17 +39,12 @@ class Program(NamedTuple):
         return decided < self.rival_at <= done and any(name == "lock" for name, *_ in self.steps[decided:done])
 
     @property
-    def _writes_order(self):
-        return any(name == "refund" for name, *_ in self.steps)
-
-    @property
     def has_conflict(self):
-        """Whether the rival may give a written row a new version, or change a value that a lock finds unsaved."""
+        """Whether the rival may give a loaded row a new version, or change a value that a lock finds unsaved."""
         names = [name for name, *_ in self.steps]
         before_a_lock = names[: len(names) - names[::-1].index("lock")]
-        if (step := self.rival[0]) == "refund":
-            return self._writes_order
-        return ("remove_line" if step == "add_line" else step) in before_a_lock
+        uses = {"refund": ("load_order", "refund"), "add_line": ("remove_line",)}.get(self.rival[0], self.rival[:1])
+        return any(name in before_a_lock for name in uses)
 
 
 def generate(seed):

@@ -67,7 +67,5 @@ def test_a_lock_is_never_worse(bank, driver, part):
 
 @on("psycopg")
 def test_the_generator_reaches_the_limit(bank, driver):
-    seeds = islice(
-        (seed for seed in count() if generate(seed).decides_early and generate(seed).rival[0] != "refund"), 4
-    )
+    seeds = islice((seed for seed in count() if generate(seed).decides_early), 4)
     assert "the limit" in asyncio.run(judge_all(bank, driver, seeds))

@@ -100,8 +100,8 @@ def test_each_call_renews_the_objects_and_refuses_to_write_a_new_version(bank, d
     CALLS[call](db, name, charge)
     assert balances(bank) == [33, 100] and order.state == "paid"
     bank.outside(REFUND)
-    CALLS[call](db, name + "b", charge)
-    assert balances(bank) == [-4, 100] and order.state == "refunded"
+    CALLS[call](db, name + "b", lambda: order.state == "refunded" and charge())
+    assert balances(bank) == [-4, 100]
     with pytest.raises(StaleDataError, match=r"Order \(key 1\) has a new version.* refresh=") as caught:
         CALLS[call](db, name + "c", lambda: (setattr(order, "state", "refunded"), db.flush()))
     assert traceback.format_exception_only(caught.value)[0].startswith("holdfast.OutdatedObject: ")

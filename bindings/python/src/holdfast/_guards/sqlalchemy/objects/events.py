@@ -6,7 +6,7 @@ from typing import Any
 from sqlalchemy import event
 from sqlalchemy.orm import Mapper, QueryableAttribute, Session
 
-from . import filters, origins, outdated, reloads, renewing, replaced, values
+from . import early_checks, filters, origins, outdated, reloads, renewing, replaced, values
 
 
 def listen() -> None:
@@ -26,37 +26,42 @@ def listen() -> None:
     event.listen(QueryableAttribute, "init_collection", filters.note_collection, raw=True)
     event.listen(Session, "detached_to_persistent", _note_added, raw=True)
     event.listen(Session, "before_flush", lambda session, *_: replaced.refuse_edits(session))
+    event.listen(Session, "before_commit", early_checks.check_commit)
     for name in "after_flush_postexec", "after_soft_rollback":
         event.listen(Session, name, lambda session, _: renewing.note_end_of_flush(session))
 
 
 def _note_load(state: Any, context: Any) -> None:
-    if not _note_origin(state, context):
+    state.holdfast_origin, seen, is_plain = _kind_of_load(state, context)
+    if seen is not None:
+        state.holdfast_seen = seen
+    if not is_plain:
         values.keep_copies(state)
         filters.note(state, context, None, is_new=True)
 
 
-def _note_origin(state: Any, context: Any) -> bool:
-    """Return whether the query's objects of this class need no other note."""
-    is_plain: bool
+def _kind_of_load(state: Any, context: Any) -> Any:
+    """Return what the query's objects of this class share: their origin, what is seen, and whether that is all."""
     try:
-        state.holdfast_origin, is_plain = context.attributes[__name__, state.class_]
+        return context.attributes[__name__, state.class_]
     except AttributeError:  # merge() may take its values from a cache
-        state.holdfast_origin, is_plain = origins.OF_SESSION, False
         reloads.forget(state.session)
+        early_checks.watch(state.mapper)
+        return origins.OF_SESSION, None, False
     except KeyError:
-        state.holdfast_origin = origin = origins.of_query(context)
+        origin, seen = origins.of_query(context), early_checks.seen_by(context.query, state.mapper)
         is_plain = not (values.mutable_columns(state.mapper) or filters.has_options(context))
-        context.attributes[__name__, state.class_] = origin, is_plain
+        kind = context.attributes[__name__, state.class_] = origin, seen, is_plain
         if origin.bind:
             reloads.forget(state.session)
-    return is_plain
+        return kind
 
 
 def _note_refresh(state: Any, context: Any, names: Any) -> None:
     is_whole = hasattr(context, "session") and (names is None or state.expired)
     if is_whole:
-        _note_origin(state, context)
+        state.holdfast_origin, seen, _ = _kind_of_load(state, context)
+        early_checks.note_query(state, seen)
     outdated.clear(state, None if is_whole else names)
     values.keep_copies(state, names)
     filters.note(state, context, names)
@@ -71,6 +76,7 @@ def _note_expiry(state: Any, names: Any) -> None:
 
 def _note_insert(_mapper: object, connection: Any, state: Any) -> None:
     state.holdfast_origin = origins.of_connection(connection)
+    early_checks.watch(state.mapper)
     values.note_inserted(state)
     renewing.note_written(state)
 
@@ -83,5 +89,6 @@ def _note_update(_mapper: object, _connection: object, state: Any) -> None:
 
 def _note_added(session: Any, state: Any) -> None:
     state.holdfast_origin = origins.of(state) or origins.OF_SESSION
+    early_checks.watch(state.mapper)
     reloads.forget(session)
     renewing.note_added(session, state)

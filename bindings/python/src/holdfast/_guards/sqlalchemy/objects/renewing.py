@@ -2,7 +2,7 @@
 """Gives a session's objects the values of their rows, in place. Each query covers all objects of a class."""
 
 from collections.abc import Collection, Iterable, Sequence
-from contextlib import nullcontext, suppress
+from contextlib import suppress
 from enum import Enum, auto
 from typing import Any
 from weakref import WeakKeyDictionary, WeakSet
@@ -15,7 +15,7 @@ from sqlalchemy.orm.interfaces import MANYTOONE
 
 from ...._errors import TransactionError
 from ..history import SET_UP
-from . import conflicts, filters, origins, outdated, replaced, values
+from . import conflicts, early_checks, filters, origins, outdated, replaced, values
 from .conflicts import Differences, batches
 from .outdated import OutdatedObject, refuse
 
@@ -54,25 +54,28 @@ def renew(
     session: Any, objects: Sequence[object], extent: Extent, may_flush: bool = False, is_replay: bool = False
 ) -> None:
     """`objects` may have new versions. The replay of a job writes nothing, so nothing conflicts with it."""
-    named, transaction = {_attach(session, each) for each in objects}, session.get_transaction()
+    named = {_attach(session, each) for each in objects}
     if extent is not Extent.NAMED:
-        _added[transaction] = set()
+        _added[session.get_transaction()] = set()
     alive = earlier_objects(session, extent, named)
     _require_notes(alive, named)
-    with session.no_autoflush:
+    with session.no_autoflush, early_checks.reloading(session, named) as doubts:
         found = conflicts.find(session, list(alive))
         problems = (
             {} if is_replay else {each: conflicts.judge(session, each, found[each], each in named) for each in found}
         )
+        for state in (each for each in problems if problems[each] == outdated.NEW_VERSION):
+            early_checks.note_new_version(doubts, state, found[state] or ())
         _load_columns(session, found, named.intersection(alive))
     for state, problem in (problems | dict.fromkeys(named)).items():
         outdated.mark(state, problem)
     if may_flush:
         flush_if_due(session, objects, extent)
     gone = {state: alive[state] for state, new in found.items() if new is None}
-    (changed := _unsettled.setdefault(transaction, set())).update(found)
+    (changed := _unsettled.setdefault(session.get_transaction(), set())).update(found)
     if not is_flushing(session):  # a query would find rows whose objects the flush has yet to register
-        with session.no_autoflush, suppress(OutdatedObject) if is_replay else nullcontext():
+        tolerated = [OutdatedObject] if is_replay else []
+        with session.no_autoflush, early_checks.reloading(session, ()), suppress(*tolerated):
             _load_related(session, [state for state in alive if state.persistent and state not in gone], changed)
     changed.clear()
     if not is_replay:
@@ -245,6 +248,7 @@ def check_write(state: Any, deletes: bool) -> None:
     """An assignment counts even if the reload has given the object that value already."""
     if (problem := outdated.problem_of(state)) and (deletes or conflicts.has_unsaved_columns(state)):
         refuse(state, problem)
+    early_checks.note_write(state)
     session = state.session
     if _added and state in (added := _added.get(session.get_transaction(), set())):
         for new in conflicts.find(session, [state]).values():
