@@ -55,7 +55,7 @@ def _of_this_thread(connection: Any) -> Any:
 
 
 _FRAMEWORKS: dict[str, tuple[Adapt, Call]] = {
-    "django.ConnectionProxy": (lambda db: Django(db._connections[db._alias]), _blocking),
+    "django.ConnectionProxy": (lambda db: Django(db.execute_wrapper.__self__), _blocking),
     "django.BaseDatabaseWrapper": (lambda db: Django(_of_this_thread(db)), _blocking),
     "sqlalchemy.scoped_session": (lambda db: SQLAlchemySession(db()), _blocking),
     "sqlalchemy.Session": (SQLAlchemySession, _blocking),

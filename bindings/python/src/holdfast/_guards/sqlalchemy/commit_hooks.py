@@ -10,6 +10,7 @@ from contextlib import AbstractContextManager, contextmanager, nullcontext
 from typing import Any
 
 from ..refusals import forbids_savepoints, is_aborted, is_missing_savepoint, refuse_early_end
+from .unflushed import is_clean
 
 _FLUSHES_MAX = 100  # as in SQLAlchemy's commit, which reports a hook that changes objects without end
 
@@ -18,7 +19,7 @@ def run_session_hooks(session: Any) -> None:
     """Do what the session's commit does first. That commit must then run inside skipping_session_hooks()."""
     session.dispatch.before_commit(session)
     for _ in range(_FLUSHES_MAX):
-        if session._is_clean():
+        if is_clean(session):
             break
         session.flush()
 

@@ -25,7 +25,7 @@ from ..support.replacing import Around, replacing
 from . import bypass, escapes, events, history, permissions, session_routing
 from .binds import commit_last
 from .commit_hooks import checking_connection_hooks, run_session_hooks, skipping_session_hooks
-from .unflushed import covering_sessions, sessions_of, sessions_with_objects
+from .unflushed import covering_sessions, innermost_transaction, is_clean, sessions_of, sessions_with_objects
 from .versions import check_sqlalchemy
 
 # The events commit and rollback come before the statement, so these methods of a Connection are replaced.
@@ -208,7 +208,7 @@ def _has_autobegun(session: Any) -> bool:
 
 
 def _has_only_read(session: Any) -> bool:
-    if session.in_nested_transaction() or not (session.is_active and session._is_clean()):
+    if session.in_nested_transaction() or not (session.is_active and is_clean(session)):
         return False
     for connection, _, commits, _ in set(session.get_transaction()._connections.values()):  # each has two keys
         past = history.of(connection)
@@ -217,6 +217,10 @@ def _has_only_read(session: Any) -> bool:
         if not (connection.in_nested_transaction() or bypass.is_ruled_out(connection)):  # a test's commits nothing
             return False
     return True
+
+
+def _encloses(outer: object, transaction: Any) -> bool:
+    return transaction is not None and (transaction is outer or _encloses(outer, transaction.parent))
 
 
 def _objects() -> Any:
@@ -338,7 +342,7 @@ class SQLAlchemyConnection(Database):
         savepoint = self._begin_nested()
         if not savepoint:
             driver.lacks_savepoint = True
-            yield from self._watching(self._source.get_nested_transaction() or self._source.get_transaction(), driver)
+            yield from self._watching(innermost_transaction(self._source), driver)
             return
         try:
             yield from self._watching(savepoint, driver)
@@ -526,9 +530,9 @@ class SQLAlchemySession(SQLAlchemyConnection):
 
     def _connection(self) -> Any:
         """A session sends a new savepoint only when it is asked for the connection."""
-        current = self._source._transaction
+        current = innermost_transaction(self._source)
         if current is None or current is not self._connected_in or not current.is_active:
-            self._connected, self._connected_in = self._source.connection(), self._source._transaction
+            self._connected, self._connected_in = self._source.connection(), innermost_transaction(self._source)
         return self._connected
 
     def is_idle(self, may_ask: bool) -> bool:
@@ -536,12 +540,12 @@ class SQLAlchemySession(SQLAlchemyConnection):
         return not self._source.in_transaction() and (not self._has_outer_transaction() or self.is_enclosed())
 
     def _around_savepoint(self) -> AbstractContextManager[None]:
-        return _beginning_binds(self._source.get_nested_transaction() or self._source.get_transaction())
+        return _beginning_binds(innermost_transaction(self._source))
 
     def end_block(self) -> None:
         """The commit would release the savepoints that the block has left open, but MySQL's close removes them."""
         super().end_block()
-        while (inner := self._source.get_nested_transaction()) and inner not in self._block._iterate_self_and_parents():
+        while (inner := self._source.get_nested_transaction()) and not _encloses(inner, self._block):
             inner.commit()
 
     def prepare_close(self) -> None:
@@ -631,7 +635,7 @@ class SQLAlchemySession(SQLAlchemyConnection):
         self._has_had_holder, self._horizon = has_had_holder, horizon
 
     def has_changes(self) -> bool:
-        return not self._source._is_clean()
+        return not is_clean(self._source)
 
     def cancel_join(self) -> None:
         """Unlike a rollback, this expires no object."""

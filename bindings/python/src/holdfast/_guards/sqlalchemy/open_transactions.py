@@ -13,7 +13,7 @@ from ..frameworks import old_reads
 from ..frameworks.open_transactions import Kind
 from ..state.joins import Joins
 from . import database, history
-from .unflushed import Unsent, sessions_of
+from .unflushed import Unsent, is_clean, sessions_of
 
 
 def has_unheard_transaction() -> bool:
@@ -48,7 +48,7 @@ class OfSQLAlchemy(Kind):
 
     @staticmethod
     def unsent_changes(connection: Any) -> Unsent | None:
-        sessions = [each for each in sessions_of(connection) if not each._is_clean()]
+        sessions = [each for each in sessions_of(connection) if not is_clean(each)]
         return Unsent(sessions) if sessions else None
 
     @staticmethod

@@ -43,7 +43,7 @@ def covering_sessions(connection: Any) -> Iterator[None]:
     """Extend the rollback of a savepoint to the sessions that use this connection."""
     with ExitStack() as stack:
         noted = [
-            (session._transaction, _changes(session), stack.enter_context(_noting_flushes(session)))
+            (innermost_transaction(session), _changes(session), stack.enter_context(_noting_flushes(session)))
             for session in sessions_of(connection)
         ]
         try:
@@ -81,6 +81,14 @@ def _forget(session: Any, flushed: dict[Any, bool], engine: object) -> None:
             make_transient(state.object) if was_new else session.expire(state.object, state.mapper.column_attrs.keys())
 
 
+def innermost_transaction(session: Any) -> Any:
+    return session.get_nested_transaction() or session.get_transaction()
+
+
+def is_clean(session: Any) -> bool:
+    return not (session.identity_map.check_modified() or session.new or session.deleted)
+
+
 def all_sessions() -> list[Any]:
     module = sys.modules.get("sqlalchemy.orm.session")
     sessions = (reference() for reference in module._sessions.valuerefs()) if module else ()
@@ -105,8 +113,10 @@ def sessions_with_objects(connection: Any) -> list[Any]:
 
 
 def _changes(session: Any) -> Changes:
+    from sqlalchemy import inspect
+
     changed = *session.new, *session.deleted, *filter(session.is_modified, session.dirty)
-    states = (instance._sa_instance_state for instance in changed)
+    states = map(inspect, changed)
     return {state: [*state.committed_state.values(), *map(state.dict.get, state.committed_state)] for state in states}
 
 
