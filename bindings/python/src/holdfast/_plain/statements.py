@@ -4,12 +4,13 @@
 import sys
 import threading
 from collections.abc import Callable
-from functools import cache, partial
+from functools import partial
 from typing import Any
 from weakref import WeakSet
 
 from .._caller import Caller, registered
 from .._guards.django.open_transactions import OfDjango, has_django
+from .._guards.django.statements import wrap_all
 from .._guards.frameworks.open_transactions import Kind
 from .._guards.sql.statements import may_block
 from .._guards.sqlalchemy import events
@@ -59,28 +60,10 @@ def _watch_django() -> bool:
         return True
     if "django.db" not in sys.modules or not has_django():
         return False
-    from django.db import connections
-
-    _watch_new_connections()
-    for connection in connections.all(initialized_only=True):
-        if _watch_connection(connection) and OfDjango.is_open(connection) and OfDjango.may_have_written(connection):
+    for connection in wrap_all(_around_statement):
+        if OfDjango.is_open(connection) and OfDjango.may_have_written(connection):
             note_lock(connection)
     _this_thread.is_watched = True
-    return True
-
-
-@cache
-def _watch_new_connections() -> None:
-    from django.db.backends.signals import connection_created
-
-    connection_created.connect(_watch_connection)
-
-
-def _watch_connection(connection: Any, **_: object) -> bool:
-    """Return whether its earlier statements have gone unseen."""
-    if _around_statement in connection.execute_wrappers:
-        return False
-    connection.execute_wrappers.insert(0, _around_statement)  # the end of an execute_wrapper() removes the last one
     return True
 
 

@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: MIT
 """Refuses guarded work that writes through another alias. Each thread has a list of those that it is guarding."""
 
-import functools
 from collections.abc import Callable
 from typing import Any
 
 from ..frameworks.second_databases import Stop, is_allowed, refuse
 from ..sql.statements import is_write
+from . import statements
 from .aliases import Aliases
 
 _guarded_aliases = Aliases()
@@ -18,22 +18,8 @@ def watch(guarded: object) -> Stop:
 
     if len(connections.settings) == 1:
         return lambda: None
-    for connection in connections.all(initialized_only=True):
-        _watch_alias(connection)
-    _watch_new_aliases()
+    statements.wrap_all(_check_alias)
     return _guarded_aliases.add(guarded)
-
-
-@functools.cache
-def _watch_new_aliases() -> None:
-    from django.db.backends.signals import connection_created
-
-    connection_created.connect(_watch_alias)
-
-
-def _watch_alias(connection: Any, **_: object) -> None:
-    if _check_alias not in connection.execute_wrappers:
-        connection.execute_wrappers.insert(0, _check_alias)  # the end of an execute_wrapper() removes the last one
 
 
 def _check_alias(execute: Callable[..., object], sql: object, parameters: object, many: bool, context: Any) -> object:

@@ -14,11 +14,11 @@ from ..frameworks.permission_hooks import after_error, before_statement, leave_a
 from ..state.ended_early import refuse_lost
 from ..state.joins import Joins
 from ..state.permission import Line
+from . import statements
 
 
 def watch(connection: Any) -> None:
-    if _around_statement not in connection.execute_wrappers:
-        connection.execute_wrappers.insert(0, _around_statement)  # the end of an execute_wrapper() removes the last one
+    statements.wrap(connection, _around_statement)
 
 
 def _around_statement(
