@@ -30,6 +30,7 @@ def model():
 
     class Item(models.Model):
         balance = models.IntegerField(default=100)
+        status = models.CharField(max_length=9, default="new")
         price = models.DecimalField(max_digits=6, decimal_places=2, default=1)
         parts = models.JSONField(default=dict)
         blob = models.BinaryField(default=b"1")
@@ -154,15 +155,17 @@ def test_a_save_may_follow_the_add_of_a_related_manager(specials, locked):
 
 
 @each_dialect
-def test_a_retry_does_not_debit_twice(items, locked):
+@pytest.mark.parametrize("failure", [holdfast.SerializationFailure, TimeoutError])
+@pytest.mark.parametrize("is_first_locked", [True, False])
+def test_a_retry_does_not_debit_twice(bank, items, locked, failure, is_first_locked):
     def debit():
         item.balance -= 30
         item.save()
 
     item = items.create(balance=100)
-    with suppress(holdfast.SerializationFailure), locked():
+    with suppress(failure), locked() if is_first_locked else bank.begun():
         debit()
-        raise holdfast.SerializationFailure("a conflict")
+        raise failure("try again")
     with pytest.raises(holdfast.OutdatedObject, match="make it twice"), locked():
         debit()
     item.refresh_from_db()
@@ -269,6 +272,7 @@ def test_a_pickle_has_only_the_objects_own_values(items):
     item.parts = {}
     pickled = pickle.dumps(item.__reduce__()[2])
     assert b"secret" not in pickled and b"holdfast" not in pickled
+    assert b"holdfast" not in pickle.dumps(item._state) and pickle.loads(pickle.dumps(item._state)).db == items.db
 
 
 @each_dialect
@@ -324,18 +328,18 @@ def test_the_check_is_none_of_the_applications_receivers(items, locked):
 
 
 def own_update(items, item):
-    items.filter(pk=item.pk).update(balance=70)
+    items.filter(pk=item.pk).update(balance=70, status="running")
 
 
 def own_claim(items, item):
-    items.filter(pk__in=[str(item.pk)]).filter(balance=100).update(balance=70)
+    items.filter(pk__in=[str(item.pk)]).filter(balance=100, status="new").update(balance=70, status="running")
 
 
 def own_save(items, item):
     for _ in range(2):
         other = items.get(pk=item.pk)
-        other.balance -= 15
-        other.save(update_fields=["balance"])
+        other.balance, other.status = other.balance - 15, "running"
+        other.save(update_fields=["balance", "status"])
 
 
 @each_dialect
@@ -344,9 +348,21 @@ def test_a_write_under_the_same_lock_is_no_rivals(items, locked, write):
     item = items.create()
     with locked():
         write(items, item)
-        item.balance = 5
+        item.balance, item.status = 70, "done"
         item.save()
-    assert items.get().balance == 5
+    assert items.values_list("balance", "status").get() == (70, "done")
+
+
+@each_dialect
+@pytest.mark.parametrize("write", [own_update, own_claim, own_save])
+@pytest.mark.parametrize(("balance", "status"), [(70, "new"), (100, "done"), (100 - 5, "done")])
+def test_a_save_does_not_undo_an_own_write_with_an_old_value_or_a_sum(items, locked, write, balance, status):
+    item = items.create()
+    stale = "status" if status == "new" else "balance"
+    with pytest.raises(holdfast.OutdatedObject, match=rf"Item.{stale} .* own write.* lock_only"), locked():
+        write(items, item)
+        item.balance, item.status = balance, status
+        item.save()
 
 
 @each_dialect
@@ -356,18 +372,18 @@ def test_a_claim_before_the_lock_is_no_rivals(bank, items, locked, is_atomic):
     with bank.begun() if is_atomic else nullcontext():
         own_claim(items, item)
     with locked():
-        item.save()
-    assert items.get().balance == 100
+        item.save(update_fields=["status"])
+    assert items.get().status == "new"
 
 
 @each_dialect
 @pytest.mark.parametrize("write", [own_claim, own_save])
 def test_an_own_write_does_not_hide_a_rivals(bank, items, locked, write):
     item = items.create()
-    bank.outside("UPDATE saved_item SET balance = 70")
-    with pytest.raises(holdfast.OutdatedObject, match=r"Item.balance"), locked():
+    bank.outside("UPDATE saved_item SET status = 'running'")
+    with pytest.raises(holdfast.OutdatedObject, match=r"Item.status"), locked():
         write(items, item)
-        item.save()
+        item.save(update_fields=["status"])
 
 
 @each_dialect
@@ -378,9 +394,9 @@ def test_a_write_that_is_not_the_cause_does_not_count(bank, items, locked, case)
         (own_save if case == "an earlier lock" else own_claim)(items, other if case == "another row" else item)
         if case == "rolled back":
             raise KeyError
-    bank.outside("UPDATE saved_item SET balance = 70")
-    with pytest.raises(holdfast.OutdatedObject, match=r"Item.balance"), locked():
-        item.save()
+    bank.outside("UPDATE saved_item SET status = 'running'")
+    with pytest.raises(holdfast.OutdatedObject, match=r"Item.status"), locked():
+        item.save(update_fields=["status"])
 
 
 @each_dialect
@@ -393,6 +409,8 @@ def test_a_loop_may_count_its_attempts(items, locked):
             if attempt == 1:
                 raise TimeoutError
     assert items.get().balance == 2
+    del item.balance
+    assert item.balance == items.defer("balance").get().balance == 2 and model().balance.field.name == "balance"
 
 
 # These need a process of their own

@@ -5,17 +5,17 @@ Without that app, the first call that gets a connection does. No signal follows 
 the end of a transaction, so methods are wrapped.
 """
 
+import copyreg
 import re
 import threading
 from collections.abc import Callable, Collection, Iterable, Sequence
 from contextlib import suppress
 from functools import wraps
 from typing import Any
-from weakref import WeakSet
+from weakref import WeakSet, ref
 
-from ..._native import steady_ns
-from . import loaded_fields, own_writes, saves
-from .loaded_fields import NOTE, kept_row
+from . import loaded_fields, own_writes, peers, rollbacks, saves
+from .loaded_fields import ATTRIBUTES, Load, kept_row
 
 Method = Callable[..., Any]
 
@@ -40,12 +40,9 @@ def _install() -> None:
     from django.db.models import signals
     from django.db.models.base import Model, ModelState
     from django.db.models.query import QuerySet
-    from django.db.models.query_utils import DeferredAttribute
 
     wrappers: dict[type, dict[str, Callable[[Method], Method]]] = {
         Model: {"refresh_from_db": _noting_refresh, "__setstate__": _noting_copy},
-        ModelState: {"__getstate__": _without_note},
-        DeferredAttribute: {"fetch_many": _noting_peers},
         QuerySet: {
             "filter": _noting_filter,
             "update": _noting_update,
@@ -62,8 +59,8 @@ def _install() -> None:
     }
     for owner, of_owner in wrappers.items():
         for name, wrap in of_owner.items():
-            if method := getattr(owner, name, None):  # Django has fetch_many() since 6.1
-                setattr(owner, name, wraps(method)(wrap(method)))
+            setattr(owner, name, wraps(method := getattr(owner, name))(wrap(method)))
+    copyreg.pickle(ModelState, _reduce_without_note)
     signals.class_prepared.connect(_note_loads_of)
     _note_loads_below(Model)
     signals.pre_save.send = _before_receivers(signals.pre_save.send, saves.check_save, Model)
@@ -93,22 +90,32 @@ def _noting_load(from_db: Method) -> Method:
     def load(model: Any, db: object, field_names: Any, values: Any, *args: object, **kwargs: object) -> Any:
         instance = from_db(model, db, field_names, values, *args, **kwargs)
         try:
-            is_constant = model._meta.holdfast_is_constant
+            known = model._meta.holdfast
         except AttributeError:
-            is_constant = _meet(instance)
-        kept = values if is_constant and type(values) is tuple else kept_row(values)
-        instance._state.holdfast_loaded = field_names, kept, steady_ns()
+            known = _meet(instance)
+        if (last := known.last_load).names is not field_names:
+            last = known.last_load = peers.load_of(model, field_names, kwargs.get("fetch_mode"))
+        state = instance._state
+        state.holdfast_loaded = values if known.is_constant and type(values) is tuple else kept_row(values)
+        state.holdfast_load = last
+        if last.peers is not None:
+            last.peers.append(ref(instance))
         return instance
 
     return load
 
 
-def _meet(instance: Any) -> bool:
-    """Prepare the object's model. Return whether none of its values can be changed in place, so a load copies none."""
-    meta = instance._meta
+class _Known:
+    """A model. It is constant if none of its values can be changed in place, so that a load copies none."""
+
+    def __init__(self, meta: Any) -> None:
+        self.is_constant, self.last_load = all(map(_is_constant, meta.concrete_fields)), Load([], 0)
+
+
+def _meet(instance: Any) -> _Known:
     _follow_relations(instance)
-    is_constant = meta.holdfast_is_constant = all(map(_is_constant, meta.concrete_fields))
-    return is_constant
+    known = instance._meta.holdfast = _Known(instance._meta)
+    return known
 
 
 def _is_constant(field: Any) -> bool:
@@ -125,20 +132,10 @@ def _noting_refresh(refresh_from_db: Method) -> Method:
     return refresh
 
 
-def _noting_peers(fetch_many: Method) -> Method:
-    def fetch(attribute: Any, instances: Sequence[Any]) -> None:
-        name = attribute.field.attname
-        lacking = [each for each in instances if name not in vars(each)]
-        fetch_many(attribute, instances)
-        for instance in lacking:
-            loaded_fields.note_fields(instance, [name])
-
-    return fetch
-
-
-def _without_note(getstate: Method) -> Method:
+def _reduce_without_note(state: object) -> Any:
     """A pickle must not carry a value that the program has removed from the object."""
-    return lambda state: {name: value for name, value in (getstate(state) or {}).items() if name != NOTE}
+    reduced: Any = state.__reduce_ex__(2)
+    return *reduced[:2], {name: value for name, value in (reduced[2] or {}).items() if name not in ATTRIBUTES}
 
 
 def _noting_copy(setstate: Method) -> Method:
@@ -172,11 +169,12 @@ def _note_save(instance: Any, using: str, update_fields: Collection[str] | None)
     from django.db import connections
 
     connection = connections[using]
-    if saves.is_guarded(connection) and loaded_fields.has_note(instance):
+    if (is_guarded := saves.is_guarded(connection)) and loaded_fields.has_note(instance):
         fields, note = loaded_fields.fields_of(instance, update_fields), loaded_fields.note_of(instance)
         own_writes.note_save(connection, instance, fields, note.values)
-    loaded_fields.note_save(instance, connection, update_fields)
-    if not hasattr(instance._meta, "holdfast_is_constant"):
+    rollbacks.note_save(instance, connection, update_fields, is_guarded)
+    loaded_fields.note_fields(instance, update_fields)
+    if not hasattr(instance._meta, "holdfast"):
         _meet(instance)
 
 
@@ -240,7 +238,7 @@ def _note_saves(instances: Sequence[Any], queryset: Any, names: Collection[str] 
 def _noting_savepoint(savepoint: Method) -> Method:
     def begin(connection: Any) -> Any:
         if sid := savepoint(connection):
-            loaded_fields.note_savepoint(connection, sid)
+            rollbacks.note_savepoint(connection, sid)
         return sid
 
     return begin
@@ -250,7 +248,7 @@ def _noting_return(savepoint_rollback: Method) -> Method:
     def roll_back(connection: Any, sid: str) -> None:
         savepoint_rollback(connection, sid)
         if sid:
-            loaded_fields.note_return(connection, sid)
+            rollbacks.note_return(connection, sid)
             own_writes.note_end(connection, commits=False)
 
     return roll_back
@@ -259,7 +257,7 @@ def _noting_return(savepoint_rollback: Method) -> Method:
 def _noting_end(end: Method, commits: bool = False) -> Method:
     def ended(connection: Any) -> None:
         end(connection)
-        loaded_fields.note_end(connection, commits)
+        rollbacks.note_end(connection, commits)
         own_writes.note_end(connection, commits)
 
     return ended

@@ -1,26 +1,28 @@
 # SPDX-License-Identifier: MIT
 """What an object of Django has loaded from its row, and when. Django keeps no such record.
 
-The note is an attribute of the object's state. A load keeps only references, and the note gets its form when needed.
+The note is in two attributes of the object's state. A load keeps only its row and a record that all rows of its query
+share, and the note gets its form when needed.
 """
 
-import sys
 from collections.abc import Collection, Sequence
-from decimal import Decimal
 from functools import partial
 from typing import Any, NamedTuple
-from weakref import WeakKeyDictionary
 
-from ..._errors import Error
 from ..._native import steady_ns
 from ..support.values import CONSTANTS, copy_of
 
-NOTE = "holdfast_loaded"
+ATTRIBUTES = "holdfast_loaded", "holdfast_load"
 UNSEEN = object()  # in place of a value whose load Holdfast has missed
 
-_AMOUNTS = (int, float, Decimal)
 
-_uncommitted: WeakKeyDictionary[Any, _Transaction] = WeakKeyDictionary()  # by connection
+class Load:
+    """`peers` has weak references to the query's objects, if a read of one may fetch a field for all."""
+
+    __slots__ = ("__weakref__", "names", "peers", "time")
+
+    def __init__(self, names: Sequence[str], time: int, peers: list[Any] | None = None) -> None:
+        self.names, self.time, self.peers = names, time, peers
 
 
 class Note(NamedTuple):
@@ -28,7 +30,7 @@ class Note(NamedTuple):
 
     values: dict[str, Any]  # a value that can be changed in place is kept as a function which returns it
     times: dict[str, int]
-    undone: dict[str, Any]  # the amounts whose save a conflict has rolled back. The object still has them
+    undone: dict[str, Any]  # the amounts whose save was rolled back. The object still has them
 
 
 def keep(value: Any) -> object:
@@ -51,21 +53,28 @@ def fields_of(instance: Any, names: Collection[str] | None) -> list[Any]:
     return fields if names is None else [field for field in fields if field.name in names or field.attname in names]
 
 
-def _note_in(state: Any) -> Note | None:
-    kept: Any = getattr(state, NOTE, None)
+def raw_note_in(state: Any) -> tuple[Any, Any]:
+    return getattr(state, "holdfast_loaded", None), getattr(state, "holdfast_load", None)
+
+
+def formed(kept: Any, load: Any) -> Note | None:
     if kept is None or isinstance(kept, Note):
         return kept
-    names, values, time = kept
-    note = state.holdfast_loaded = Note(dict(zip(names, values)), dict.fromkeys(names, time), {})
+    return Note(dict(zip(load.names, kept)), dict.fromkeys(load.names, load.time), {})
+
+
+def note_in(state: Any) -> Note | None:
+    if note := formed(*raw_note_in(state)):
+        state.holdfast_loaded = note
     return note
 
 
 def has_note(instance: Any) -> bool:
-    return hasattr(instance._state, NOTE)
+    return hasattr(instance._state, "holdfast_loaded")
 
 
 def note_of(instance: Any) -> Note:
-    return _note_in(instance._state) or Note({field.attname: UNSEEN for field in fields_of(instance, None)}, {}, {})
+    return note_in(instance._state) or Note({field.attname: UNSEEN for field in fields_of(instance, None)}, {}, {})
 
 
 def old_value(instance: Any, name: str) -> Any:
@@ -79,7 +88,9 @@ def kept_row(values: Sequence[object]) -> tuple[object, ...]:
 def note_present(instance: Any, time: int) -> None:
     own = vars(instance)
     names = [field.attname for field in instance._meta.concrete_fields if field.attname in own]
-    instance._state.holdfast_loaded = names, kept_row([own[name] for name in names]), time
+    state, load = instance._state, raw_note_in(instance._state)[1]
+    state.holdfast_loaded = kept_row([own[name] for name in names])
+    state.holdfast_load = Load(names, time, load and load.peers)
 
 
 def note_fields(instance: Any, names: Collection[str] | None) -> None:
@@ -90,54 +101,3 @@ def note_fields(instance: Any, names: Collection[str] | None) -> None:
     new = {field.attname: keep(vars(instance)[field.attname]) for field in fields_of(instance, names)}
     undone = {name: amount for name, amount in undone.items() if name not in new}
     instance._state.holdfast_loaded = Note(values | new, times | dict.fromkeys(new, steady_ns()), undone)
-
-
-# Saves that a rollback takes back
-
-
-class _Transaction:
-    """Each savepoint begins a new step."""
-
-    def __init__(self) -> None:
-        self.steps: dict[str, int] = {}  # by savepoint
-        self.before: WeakKeyDictionary[Any, dict[int, dict[str, Any]]] = WeakKeyDictionary()  # by state and step
-
-    def take_back(self, first_step: int) -> None:
-        """After a conflict, Holdfast asks for the same work again, or repeats it itself."""
-        from django.db import OperationalError
-
-        is_conflict = isinstance(sys.exception(), (Error, OperationalError))
-        for state, steps in list(self.before.items()):
-            while steps and next(reversed(steps)) >= first_step and (note := _note_in(state)):
-                (values, times, _), old = note, steps.popitem()[1]
-                undone = {name: values[name] for name in old if is_conflict and type(values.get(name)) in _AMOUNTS}
-                state.holdfast_loaded = Note(values | old, {name: times[name] for name in times.keys() - old}, undone)
-
-
-def is_in_transaction(connection: Any) -> bool:
-    return bool(connection.in_atomic_block or (connection.connection and not connection.autocommit))
-
-
-def note_save(instance: Any, connection: Any, names: Collection[str] | None) -> None:
-    if is_in_transaction(connection):
-        values = note_of(instance).values if has_note(instance) else {}
-        transaction = _uncommitted.get(connection) or _uncommitted.setdefault(connection, _Transaction())
-        before = transaction.before.setdefault(instance._state, {}).setdefault(len(transaction.steps), {})
-        for field in fields_of(instance, names):
-            before.setdefault(field.attname, values.get(field.attname, ...))
-    note_fields(instance, names)
-
-
-def note_savepoint(connection: Any, sid: str) -> None:
-    if transaction := _uncommitted.get(connection):
-        transaction.steps.setdefault(sid, len(transaction.steps) + 1)
-
-
-def note_return(connection: Any, sid: str) -> None:
-    if transaction := _uncommitted.get(connection):
-        transaction.take_back(transaction.steps.get(sid, 0))  # an unknown one is older than the first save
-
-
-def note_end(connection: Any, commits: bool) -> None:
-    if (transaction := _uncommitted.pop(connection, None)) and not commits:
-        transaction.take_back(0)

@@ -11,7 +11,8 @@ from weakref import WeakKeyDictionary
 
 from ..._native import steady_ns
 from ..support.values import CONSTANTS, are_equal
-from .loaded_fields import is_in_transaction, keep, value_of
+from .loaded_fields import keep, value_of
+from .rollbacks import is_in_transaction
 
 _ANY = object()  # in place of a value that an update() has overwritten unseen
 _LISTS = (list, tuple, set, frozenset)
@@ -58,10 +59,10 @@ def note_save(connection: Any, instance: Any, fields: Iterable[Any], loaded: Map
 
 def note_filter(queryset: Any, filtered: Any, conditions: dict[str, Any]) -> None:
     """Each query pays for this, so it keeps nothing before a condition on the key."""
-    key = queryset.model._meta.pk.attname if conditions else ""
-    if has_conditions(queryset) or not conditions.keys().isdisjoint(("pk", "pk__in", key, f"{key}__in")):
+    earlier, key = _conditions.get(queryset), queryset.model._meta.pk.attname if conditions else ""
+    if earlier is not None or not conditions.keys().isdisjoint(("pk", "pk__in", key, f"{key}__in")):
         plain = {name: each for name, each in conditions.items() if isinstance(each, _PLAIN)}
-        _conditions[filtered] = _conditions.get(queryset, {}) | plain
+        _conditions[filtered] = earlier | plain if earlier else plain
 
 
 def has_conditions(queryset: Any) -> bool:

@@ -12,6 +12,7 @@ from ..._native import steady_ns
 from ..support.values import are_equal
 from . import own_writes
 from .loaded_fields import UNSEEN, fields_of, note_fields, note_of, old_value
+from .rollbacks import AMOUNTS
 
 _ROWS_IN_QUERY = 500
 
@@ -68,7 +69,7 @@ def _check(instances: Collection[Any], using: str, names: Collection[str] | None
             _refuse(f"the row of this {type(instance).__name__} has been deleted")
         for field in fields:
             _refuse_repeated_change(instance, field)
-            if _would_undo(connection, instance, field, row[field.attname], own):
+            if _would_undo(connection, instance, field, row[field.attname], own, is_listed=names is not None):
                 _refuse(f"{type(instance).__name__}.{field.name} has changed in the database")
 
 
@@ -99,12 +100,22 @@ def has_its_row(instance: Any) -> bool:
     return all(old_value(instance, name) in (UNSEEN, vars(instance).get(name)) for name in keys)
 
 
-def _would_undo(connection: Any, instance: Any, field: Any, stored: Any, row: Any) -> bool:
+def _would_undo(connection: Any, instance: Any, field: Any, stored: Any, row: Any, is_listed: bool) -> bool:
     old, loaded_at = old_value(instance, field.attname), note_of(instance).times.get(field.attname, 0)
     if not _differs(field, old, stored, row):
         return False
     written = own_writes.last_value(connection, field, instance.pk, old, loaded_at)
-    return written is ... or _differs(field, written, stored, row)
+    if written is ... or _differs(field, written, stored, row):
+        return True
+    own = vars(instance)[field.attname]
+    return _may_build_on(old, own, field, is_listed) and _differs(field, own, stored, row)
+
+
+def _may_build_on(old: object, own: object, field: Any, is_listed: bool) -> bool:
+    """The program may replace its own write, but not by accident, nor by a sum or an edit of the value before it."""
+    if isinstance(old, (dict, list)) or (type(old) in AMOUNTS and not (field.choices or field.is_relation)):
+        return True
+    return not is_listed and are_equal(old, own)
 
 
 def _differs(field: Any, old: Any, stored: Any, row: Any) -> bool:
@@ -137,7 +148,7 @@ def _refuse_repeated_change(instance: Any, field: Any) -> None:
     name = field.attname
     old, undone, own = old_value(instance, name), note_of(instance).undone.get(name), vars(instance)[name]
     with suppress(TypeError):  # one of them is no number
-        if own != undone and own - undone == undone - old:
+        if undone and undone.may_be_read and own - undone.amount == undone.amount - old != 0:
             raise OutdatedObject(
                 f"{type(instance).__name__}.{field.name} still had a change that was rolled back, so this save would "
                 "make it twice; pass the object as refresh=[...], or load it after the lock. If the value is right, "
@@ -148,7 +159,7 @@ def _refuse_repeated_change(instance: Any, field: Any) -> None:
 def _refuse(change: str) -> NoReturn:
     raise OutdatedObject(
         f"{change} since the object was loaded, and this save would undo that; pass the object as refresh=[...], or "
-        "load it after the lock. If the cause is your own update(), call refresh_from_db() after it. If the save "
+        "load it after the lock. If the cause is your own write, call refresh_from_db() after it. If the save "
         "should overwrite the row, pass lock_only=True"
     )
 
