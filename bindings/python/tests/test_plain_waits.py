@@ -138,13 +138,23 @@ def test_the_transaction_of_another_thread_does_not_end_it(bank, local, name, sh
 
 
 @only("psycopg-django", "psycopg-session")
-def test_the_job_of_a_pool_may_work_for_any_transaction(bank, local, name, short_limit):
+def test_the_job_of_a_pool_goes_on_beside_an_unrelated_transaction(bank, local, name, short_limit):
+    short_limit()
+    with ThreadPoolExecutor() as pool, bank.begun():
+        with local.lock(name + "b"):
+            bank.deposit()
+        with rival(name, 4 * LIMIT):
+            assert pool.submit(contextvars.Context().run, local.lock(name).acquire).result(PATIENCE)
+
+
+@only("psycopg-django", "psycopg-session")
+def test_a_job_that_has_the_context_of_the_transaction_does_not_hang(bank, local, name, short_limit):
     short_limit()
     with ThreadPoolExecutor() as pool, rival(name), bank.begun():
         with local.lock(name + "b"):
             bank.deposit()
         with ends():
-            pool.submit(local.lock(name).acquire).result(PATIENCE)
+            pool.submit(contextvars.copy_context().run, local.lock(name).acquire).result(PATIENCE)
 
 
 @only("psycopg-django", "psycopg-session")

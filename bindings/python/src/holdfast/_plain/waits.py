@@ -2,13 +2,12 @@
 """Ends a wait that a kept lock may have made endless. Another thread does that, so other waits keep their places.
 
 A kept lock waits for a commit. If that waits for a row or a lock of the waiter's own transaction, no server sees the
-cycle. The waiter may also be working for a transaction that it has never used, as a pool's job does.
+cycle. The waiter may also own a transaction that it has never used, as a view owns that of its dependency.
 """
 
 from weakref import WeakSet
 
 from .. import _deadlock, _loss
-from .._caller import current_job
 from .._errors import Busy, BusyDeadlock, Deadlock, WaitBroken
 from .._grants import Grant
 from .._guards.sqlalchemy.history import SET_UP
@@ -97,7 +96,7 @@ def _of_unknown_callers() -> list[Transaction]:
     if not blocking:
         return []
     blocking.difference_update([each for each in blocking if not each.is_open()])
-    return list(blocking) if blocking and current_job() else [each for each in blocking if each.is_handed_on()]
+    return [each for each in blocking if each.is_handed_on()]
 
 
 def _stands_still(transaction: Transaction) -> bool:
