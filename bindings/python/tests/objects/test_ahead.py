@@ -9,7 +9,7 @@ from django.db import models
 from django.db.transaction import atomic
 from shop_models import Line, Wallet, address, shop_in
 from sqlalchemy import create_engine, event, text
-from sqlalchemy.orm import Session
+from sqlalchemy.orm import Session, joinedload
 
 import holdfast
 from async_databases import opened, through
@@ -171,3 +171,25 @@ def test_a_refresh_of_django_leaves_no_snapshot(bank, name, block, rivals):
     with bank.db.execute_wrapper(after_reload), BLOCKS[block](bank.db, name, refresh=[account]):
         bank.outside(DEPOSIT)
         assert (account.balance, bank.value(BALANCE)) == (1 + rivals, 2 + rivals)
+
+
+FOR_UPDATE = {
+    "a query": lambda db, pk: db.get(Wallet, pk, with_for_update=True, options=[joinedload(Wallet.lines)]),
+    "a refresh": lambda db, pk: (wallet := db.get(Wallet, pk), db.refresh(wallet, with_for_update=True))[0],
+}
+
+
+@only("pymysql-plain")
+@pytest.mark.parametrize("call", ["lock_in", "join"])
+@pytest.mark.parametrize(("load", "pk"), [("a query", 1), ("a query", 4), ("a refresh", 1)])
+def test_an_object_from_a_locking_read_does_not_get_the_older_values_of_the_snapshot(bank, db, name, call, load, pk):
+    if bank.outside("SELECT version() LIKE '%MariaDB%'"):
+        db.execute(text("SET innodb_snapshot_isolation = OFF"))
+    db.get(Wallet, 2)
+    bank.outside(DEBIT, "INSERT INTO shop_wallet VALUES(4, 70)", f"INSERT INTO shop_line VALUES(99, {pk}, 7, false)")
+    wallet = FOR_UPDATE[load](db, pk)
+    lines = list(wallet.lines)
+    holdfast.lock_in(db, name) if call == "lock_in" else holdfast.lock(name).join(db)
+    wallet.balance += 1
+    db.commit()
+    assert bank.outside(f"SELECT balance FROM shop_wallet WHERE id = {pk}") == 71 and wallet.lines == lines

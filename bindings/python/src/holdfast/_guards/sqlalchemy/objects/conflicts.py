@@ -11,7 +11,7 @@ from sqlalchemy import cast, literal, select, types
 from sqlalchemy.orm.interfaces import MANYTOONE
 
 from ...support.values import are_equal
-from . import filters, origins, outdated, values
+from . import filters, origins, outdated, row_locks, values
 from .origins import connection_of
 from .outdated import refuse, version_name
 
@@ -43,10 +43,11 @@ def column_names(mapper: Any) -> list[str]:
 def find(session: Any, states: Sequence[Any]) -> Differences:
     """The application's hooks do not see these queries, so a row that they hide does not seem to be gone."""
     found: Differences = {}
-    for _, group in batches((None, state) for state in states):
+    for is_locked, group in batches((row_locks.is_past_snapshot(session, state), state) for state in states):
         mapper, loaded = group[0].mapper, {name for state in group for name in (*state.dict, *values.copies(state))}
         key, names = filters.key_of(mapper), [name for name in column_names(mapper) if name in loaded]
         query = select(*key, *(getattr(mapper.class_, name) for name in names)).select_from(mapper)
+        query = query.with_for_update(read=True) if is_locked else query
         rows = {row[: len(key)]: row[len(key) :] for row in _rows_of(session, group, query, key)}
         for state in group:
             if (row := rows.get(state.identity)) is None:

@@ -6,7 +6,7 @@ from typing import Any
 from sqlalchemy import event
 from sqlalchemy.orm import Mapper, QueryableAttribute, Session
 
-from . import early_checks, filters, origins, outdated, reloads, renewing, replaced, values
+from . import early_checks, filters, origins, outdated, reloads, renewing, replaced, row_locks, values
 
 
 def listen() -> None:
@@ -38,6 +38,7 @@ def _note_load(state: Any, context: Any) -> None:
     if not is_plain:
         values.keep_copies(state)
         filters.note(state, context, None, is_new=True)
+        row_locks.note(state, context, is_whole=True)
 
 
 def _kind_of_load(state: Any, context: Any) -> Any:
@@ -50,7 +51,9 @@ def _kind_of_load(state: Any, context: Any) -> Any:
         return origins.OF_SESSION, None, False
     except KeyError:
         origin, seen = origins.of_query(context), early_checks.seen_by(context.query, state.mapper)
-        is_plain = not (values.mutable_columns(state.mapper) or filters.has_options(context))
+        is_plain = not (
+            values.mutable_columns(state.mapper) or filters.has_options(context) or row_locks.is_locking(context)
+        )
         kind = context.attributes[__name__, state.class_] = origin, seen, is_plain
         if origin.bind:
             reloads.forget(state.session)
@@ -65,6 +68,7 @@ def _note_refresh(state: Any, context: Any, names: Any) -> None:
     outdated.clear(state, None if is_whole else names)
     values.keep_copies(state, names)
     filters.note(state, context, names)
+    row_locks.note(state, context, is_whole)
 
 
 def _note_expiry(state: Any, names: Any) -> None:

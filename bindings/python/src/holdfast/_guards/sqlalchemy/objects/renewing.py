@@ -15,7 +15,7 @@ from sqlalchemy.orm.interfaces import MANYTOONE
 
 from ...._errors import TransactionError
 from ..history import SET_UP
-from . import conflicts, early_checks, filters, origins, outdated, replaced, values
+from . import conflicts, early_checks, filters, origins, outdated, replaced, row_locks, values
 from .conflicts import Differences, batches
 from .outdated import OutdatedObject, refuse
 
@@ -141,7 +141,7 @@ def _load_columns(session: Any, found: Differences, named: Collection[Any]) -> N
 
 def _load_related(session: Any, states: list[Any], changed: Collection[Any]) -> None:
     due = []
-    for state in states:
+    for state in (each for each in states if not row_locks.has_newer_relationships(session, each)):
         expressions = [each for name in filters.noted(state) if (each := state.mapper.column_attrs.get(name))]
         for attribute in *filters.relationships_in(state), *(each for each in expressions if each.key in state.dict):
             how = filters.filter_of(state, attribute)
