@@ -1,7 +1,7 @@
 # The Redis and Valkey store: one server, a master behind Sentinels, or a cluster. hiredis parses the replies.
 # Each folder uses only the folders listed before it.
-target_sources(holdfast_objects PRIVATE protocol/config.c protocol/info.c protocol/layout.c protocol/reader.c
-                                        protocol/reason.c protocol/reply.c protocol/resp.c)
+target_sources(holdfast_objects PRIVATE protocol/census.c protocol/config.c protocol/info.c protocol/layout.c
+                                        protocol/reader.c protocol/reason.c protocol/reply.c protocol/resp.c)
 target_sources(holdfast_objects PRIVATE net/addresses.c net/connection.c net/endpoint.c net/handshake.c net/reconnect.c
                                         net/unsafe.c)
 target_sources(holdfast_objects PRIVATE connection/client_info.c connection/errors.c
@@ -15,7 +15,7 @@ target_sources(holdfast_objects PRIVATE routing/cluster.c routing/node.c routing
                                         routing/slots.c routing/topology_refresh.c)
 target_sources(holdfast_objects PRIVATE locks/attempt.c locks/confirm.c locks/detach.c locks/fair_entries.c
                                         locks/operation.c locks/raise_fence.c locks/release.c locks/renew.c
-                                        locks/renew_command.c locks/restart.c)
+                                        locks/renew_command.c locks/restart.c locks/wait_batch.c)
 target_sources(holdfast_objects PRIVATE admin/admin.c admin/break.c admin/check.c admin/check_cluster.c
                                         admin/check_info.c admin/check_permissions.c
                                         admin/check_sentinel.c admin/dispatch.c admin/list.c admin/list_entry.c)
@@ -49,7 +49,7 @@ set(scripts
     attempt_mutex attempt_fair attempt_rw attempt_permits attempt_plain attempt_once
     release_mutex release_rw release_permits release_plain release_once undo_mutex undo_rw undo_plain
     renew_mutex renew_rw renew_permits renew_plain detach
-    fair_entries fair_places raise_fence list list_marks scan_locks break check count_replicas)
+    fair_entries fair_places raise_fence list list_marks scan_locks break check)
 file(GLOB lua CONFIGURE_DEPENDS lua/*.lua)
 list(JOIN scripts "," scripts_joined)
 add_custom_command(

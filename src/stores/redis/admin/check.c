@@ -66,8 +66,8 @@ static void report_no_info(hf__check *check, const redisReply *reply)
 {
     if (reply->type == REDIS_REPLY_ERROR && strncmp(reply->str, "NOPERM", 6) == 0)
         hf__report(check->findings, HF_NOTABLE, "INFO",
-                   "this user may not run INFO, so eviction and persistence are not checked, and grants wait for no "
-                   "replica unless the URL has replicas=; add +info");
+                   "this user may not run INFO, so eviction, persistence and the number of replicas are not "
+                   "checked; add +info");
     else
         hf__admin_report_refusal(check->admin, check->findings, HF_NOTABLE, "INFO", reply);
 }

@@ -135,19 +135,6 @@ static void report_min_replicas(hf__check *check, const char *info)
                    "min-replicas-to-write to 1 or more, with a small min-replicas-max-lag above 0");
 }
 
-/* How many replicas can confirm a grant now, by the rule of the attempts' scripts. */
-static int64_t count_replicas(const hf__check *check)
-{
-    hf__buffer text = {.bytes = NULL};
-    int        status;
-
-    hf__resp_script(&text, &hf__script_count_replicas, 0, 0);
-    redisReply *reply = hf__admin_call_raw(check->admin, &hf__script_count_replicas, &text, &status);
-    int64_t     count = reply != NULL ? hf__reply_number(reply, 0) : 0;
-    freeReplyObject(reply);
-    return count;
-}
-
 static bool is_wait_refused(const hf__check *check)
 {
     int         status;
@@ -158,49 +145,66 @@ static bool is_wait_refused(const hf__check *check)
     return refused;
 }
 
-static void report_replicas(hf__check *check, int64_t connected)
+static void report_missing_replicas(hf__check *check, const hf__census *census, int awaited)
 {
-    int     required = check->admin->config->replicas;
-    int64_t able = connected > 0 ? count_replicas(check) : 0;
-    int64_t awaited = required == HF__REPLICAS_REPORTED ? able : required;
+    hf__report(check->findings, HF_NOTABLE, "replication",
+               "%d of %d replicas confirm a grant: one of the others may take over, and grant the lock again; %s",
+               awaited, census->connected,
+               check->admin->config->replicas == HF__REPLICAS_REPORTED ? "they are behind or still synchronising"
+                                                                       : "remove replicas= from the URL");
+}
 
-    if (awaited > able) {
+static void report_replicas(hf__check *check, const hf__census *census)
+{
+    int required = check->admin->config->replicas;
+    int awaited = required == HF__REPLICAS_REPORTED ? hf__census_awaited(census) : required;
+
+    if (awaited > census->online) {
         hf__report(check->findings, HF_DANGER, "replicas=",
-                   "%d must confirm a grant, and %" PRId64 " can: no lock can be acquired; start the missing replicas",
-                   required, able);
+                   "%d must confirm a grant, and %d can: no lock can be acquired; start the missing replicas", required,
+                   census->online);
     } else if (awaited > 0 && is_wait_refused(check)) {
         hf__report(check->findings, HF_DANGER, "replication",
                    "the server refuses WAIT, so no replica can confirm a grant: no lock can be acquired; add +wait");
-    } else if (awaited < connected) {
-        hf__report(check->findings, HF_NOTABLE, "replication",
-                   "%" PRId64 " of %" PRId64 " replicas confirm a grant: one of the others may take over, and grant "
-                   "the lock again; %s",
-                   awaited, connected,
-                   able < connected ? "they are silent or still synchronising" : "remove replicas= from the URL");
-    } else if (connected > 0) {
+    } else if (awaited < census->connected) {
+        report_missing_replicas(check, census, awaited);
+    } else if (awaited > 0) {
         check->confirming = awaited;
         hf__report(check->findings, HF_FINE, "replication",
-                   "%" PRId64 " replica%s, and each must confirm a grant, so a failover loses none", connected,
-                   connected == 1 ? "" : "s");
+                   "%d replica%s, and each that keeps up must confirm a grant before it is reported", awaited,
+                   awaited == 1 ? "" : "s");
     } else {
         hf__report(check->findings, HF_FINE, "replication", "none: while this server is down, no lock can be acquired");
     }
 }
 
+/* Such a tool counts as a replica, also for min-replicas-to-write. */
+static void report_tools(hf__check *check, const char *info)
+{
+    if (strstr(info, ",port=0,") != NULL)
+        hf__report(check->findings, HF_NOTABLE, "replication",
+                   "a replica announces no port, so it may be a tool that copies the data: its confirmation protects no "
+                   "grant in a failover; let it copy from a replica");
+}
+
 static void report_replication(hf__check *check, const char *info)
 {
-    int64_t connected = hf__info_number(info, "connected_slaves");
-    char    master[128];
+    hf__census census = hf__census_of_info(info, 0);
+    char       master[128];
 
-    if (hf__info_is(info, "role", "slave")) {
+    if (census.is_replica) {
         hf__report(check->findings, HF_DANGER, "replication",
                    "this is a replica of %s (link %s): it grants nothing; give the URL of its master",
                    hf__info_text(info, "master_host", master, 64),
                    hf__info_text(info, "master_link_status", master + 64, 64));
         return;
     }
-    report_replicas(check, connected);
-    if (connected > 0)
+    if (census.is_known)
+        report_replicas(check, &census);
+    else
+        hf__report(check->findings, HF_NOTABLE, "replication", "the server does not say whether it has replicas");
+    report_tools(check, info);
+    if (census.connected > 0)
         report_min_replicas(check, info);
 }
 

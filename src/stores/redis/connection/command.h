@@ -11,6 +11,10 @@
 #include <hiredis/hiredis.h>
 #include <holdfast.h>
 
+#include "stores/redis/net/handshake.h"
+
+#define HF__BATCH_END_MAX 2
+
 /* The submitter owns the command and keeps it valid until done() is called. */
 typedef struct hf__command hf__command;
 struct hf__command {
@@ -33,6 +37,12 @@ struct hf__command {
     /* For a renewal (contract 26); otherwise NULL. The command outlasts its deadline until this time, which any thread
      * may lower. If its connection falls silent, it is also sent on the next one, and the first reply counts. */
     const atomic_int_least64_t *useful_until_us;
+
+    /* For a member of a batch (locks/wait_batch.h); otherwise NULL. Before the multiplexer sends such commands, it passes
+     * them all to this function, linked by `next` and under its mutex, and clears the function in each. It returns up to
+     * HF__BATCH_END_MAX commands that are to follow them, linked likewise, or NULL if out of memory. */
+    hf__command *(*end_batch)(hf__command *members, const hf__server_info *server);
+    void *batch_member;
 
     /* Private to the multiplexer. */
     hf__command *next;

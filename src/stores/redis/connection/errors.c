@@ -42,7 +42,7 @@ static const cause causes[] = {
     {"MASTERDOWN", HF_EUNREACHABLE, true, "it is a replica that has lost its primary"},
     {"NOREPLICAS", HF_EUNREACHABLE, false,
      "it has fewer replicas than its min-replicas-to-write asks for; it takes writes again when they are back"},
-    {"RECOUNT ", HF_EUNREACHABLE, false, "the number of its replicas keeps changing"},
+    {"REPLICAS connected", HF_EUNREACHABLE, false, "its replicas keep connecting and leaving"},
     {"CLUSTERDOWN", HF_EUNREACHABLE, false, "its cluster is down"},
     {"TRYAGAIN", HF_EUNREACHABLE, false, "its cluster is moving the name's slot"},
     {"access a non local key", HF_EUNREACHABLE, false, "its cluster is moving the name's slot"},

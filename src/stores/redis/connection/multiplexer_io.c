@@ -130,6 +130,12 @@ static void describe_no_connection(hf__multiplexer *mux, hf_error *err)
     hf__fail(err, HF_EUNREACHABLE, "%s", text);
 }
 
+/* Whether the server has answered all commands but a WAIT, which still has time. */
+static bool awaits_replicas(const hf__multiplexer *mux)
+{
+    return mux->queue.head + 1 == mux->blocked && hf__pipeline_oldest(&mux->queue) != NULL;
+}
+
 void hf__multiplexer_expire(hf__multiplexer *mux)
 {
     hf__command *list = hf__pipeline_take_due(&mux->queue, hf__now_us());
@@ -140,6 +146,10 @@ void hf__multiplexer_expire(hf__multiplexer *mux)
     hf__fail(&err, HF_EUNREACHABLE, "the Redis server %s did not answer in time", mux->address);
     if (mux->conn == NULL || mux->opening)
         describe_no_connection(mux, &err);
+    else if (awaits_replicas(mux))
+        hf__fail(&err, HF_EUNREACHABLE,
+                 "the Redis server %s is still waiting for its replicas to confirm earlier requests; check the replicas",
+                 mux->address);
     hf__multiplexer_fail_commands(mux, list, &err);
 }
 
@@ -378,6 +388,8 @@ static bool buffer_commands(hf__multiplexer *mux)
     hf__command *command;
     size_t       bytes = 0;
 
+    if (mux->queue.head < mux->blocked || !hf__pipeline_end_batch(&mux->queue, &mux->info))
+        return false;
     if (mux->queue.head == mux->queue.sent) { /* no reply was outstanding */
         mux->last_reply_us = hf__now_us();
         mux->timing = true;

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
+#include <utlist.h>
 
 #include "base/time/clock.h"
 
@@ -55,6 +56,11 @@ void hf__pipeline_add(hf__pipeline *queue, hf__command *command)
         queue->due_us = command->deadline_us;
 }
 
+const hf__command *hf__pipeline_oldest(const hf__pipeline *queue)
+{
+    return queue->head < queue->sent ? *cell(queue, queue->head) : NULL;
+}
+
 hf__command *hf__pipeline_unsent(const hf__pipeline *queue)
 {
     return queue->sent < queue->tail ? *cell(queue, queue->sent) : NULL;
@@ -63,6 +69,31 @@ hf__command *hf__pipeline_unsent(const hf__pipeline *queue)
 void hf__pipeline_sent(hf__pipeline *queue)
 {
     queue->sent++;
+}
+
+static hf__command *unsent_members(const hf__pipeline *queue)
+{
+    hf__command *members = NULL;
+
+    for (uint64_t position = queue->sent; position < queue->tail; position++)
+        if ((*cell(queue, position))->end_batch != NULL)
+            LL_PREPEND(members, *cell(queue, position));
+    return members;
+}
+
+bool hf__pipeline_end_batch(hf__pipeline *queue, const hf__server_info *server)
+{
+    hf__command *members = unsent_members(queue), *end, *command;
+
+    if (members == NULL)
+        return true;
+    if (!hf__pipeline_reserve(queue, HF__BATCH_END_MAX) || (end = members->end_batch(members, server)) == NULL)
+        return false;
+    LL_FOREACH (members, command)
+        command->end_batch = NULL;
+    LL_FOREACH (end, command)
+        hf__pipeline_add(queue, command);
+    return true;
 }
 
 bool hf__pipeline_answered(hf__pipeline *queue, hf__command **command)

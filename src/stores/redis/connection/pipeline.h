@@ -26,9 +26,15 @@ void hf__pipeline_finish(hf__pipeline *queue);
 bool hf__pipeline_reserve(hf__pipeline *queue, size_t count);
 void hf__pipeline_add(hf__pipeline *queue, hf__command *command);
 
+/* Returns the command whose reply comes next. NULL: none was sent, or it has timed out. */
+[[nodiscard]] const hf__command *hf__pipeline_oldest(const hf__pipeline *queue);
+
 /* Returns the next command to send, or NULL. hf__pipeline_sent() advances past it. */
 hf__command *hf__pipeline_unsent(const hf__pipeline *queue);
 void         hf__pipeline_sent(hf__pipeline *queue);
+
+/* Lets the unsent members of a batch add its end (command.h). Returns false if out of memory. */
+[[nodiscard]] bool hf__pipeline_end_batch(hf__pipeline *queue, const hf__server_info *server);
 
 /* Pops the command that a reply belongs to. *command is NULL if it has timed out. Returns false if no reply was
  * expected. */

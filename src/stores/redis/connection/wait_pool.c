@@ -6,13 +6,9 @@
 #include <stdlib.h>
 
 #include "base/error.h"
+#include "base/time/clock.h"
 
 #define POOL_MAX 8
-
-typedef struct pool_entry {
-    hf__multiplexer *mux;
-    unsigned         busy;
-} pool_entry;
 
 struct hf__wait_pool {
     const hf__redis_config *config;
@@ -22,7 +18,7 @@ struct hf__wait_pool {
     pthread_mutex_t         mutex; /* guards the fields below */
     bool                    closing;
     size_t                  count;
-    pool_entry              entries[POOL_MAX];
+    hf__wait_lane           lanes[POOL_MAX];
 };
 
 int hf__wait_pool_open(hf__wait_pool **made, const hf__redis_config *config, hf__endpoint *endpoint,
@@ -41,7 +37,7 @@ int hf__wait_pool_open(hf__wait_pool **made, const hf__redis_config *config, hf_
     return HF_OK;
 }
 
-/* Runs without the mutex, because completions call hf__wait_pool_put(). No entry is added any more. */
+/* Runs without the mutex, because completions may ask for a lane. No lane is added any more. */
 void hf__wait_pool_shutdown(hf__wait_pool *pool)
 {
     if (pool == NULL)
@@ -50,7 +46,7 @@ void hf__wait_pool_shutdown(hf__wait_pool *pool)
     pool->closing = true;
     pthread_mutex_unlock(&pool->mutex);
     for (size_t i = 0; i < pool->count; i++)
-        hf__multiplexer_shutdown(pool->entries[i].mux);
+        hf__multiplexer_shutdown(pool->lanes[i].mux);
 }
 
 void hf__wait_pool_close(hf__wait_pool *pool)
@@ -58,46 +54,60 @@ void hf__wait_pool_close(hf__wait_pool *pool)
     if (pool == NULL)
         return;
     for (size_t i = 0; i < pool->count; i++)
-        hf__multiplexer_free(pool->entries[i].mux);
+        hf__multiplexer_free(pool->lanes[i].mux);
     pthread_mutex_destroy(&pool->mutex);
     free(pool);
 }
 
-/* The caller holds the mutex. */
-static pool_entry *min_busy(hf__wait_pool *pool)
+/* Returns the first idle lane, or else the one with the oldest batch. The caller holds the mutex. */
+static hf__wait_lane *best_lane(hf__wait_pool *pool)
 {
-    pool_entry *best = NULL;
+    hf__wait_lane *best = NULL;
 
-    for (size_t i = 0; i < pool->count; i++)
-        if (best == NULL || pool->entries[i].busy < best->busy)
-            best = &pool->entries[i];
+    for (hf__wait_lane *lane = pool->lanes; lane < pool->lanes + pool->count; lane++) {
+        if (atomic_load(&lane->users) == 0)
+            return lane;
+        if (best == NULL || atomic_load(&lane->begun_us) < atomic_load(&best->begun_us))
+            best = lane;
+    }
     return best;
 }
 
-hf__multiplexer *hf__wait_pool_get(hf__wait_pool *pool)
+/* Returns NULL if the pool cannot grow. The caller holds the mutex. */
+static hf__wait_lane *add_lane(hf__wait_pool *pool)
 {
-    pool_entry      *entry;
-    hf__multiplexer *mux = NULL;
+    hf__multiplexer *mux;
 
-    pthread_mutex_lock(&pool->mutex);
-    entry = min_busy(pool);
-    if ((entry == NULL || entry->busy > 0) && pool->count < POOL_MAX && !pool->closing &&
-        hf__multiplexer_new_lazy(&mux, pool->config, pool->endpoint, pool->env, pool->loop, NULL) == HF_OK) {
-        entry = &pool->entries[pool->count++];
-        entry->mux = mux;
-    }
-    if (entry != NULL)
-        entry->busy++;
-    pthread_mutex_unlock(&pool->mutex);
-    return entry != NULL ? entry->mux : NULL;
+    if (pool->count == POOL_MAX || pool->closing ||
+        hf__multiplexer_new_lazy(&mux, pool->config, pool->endpoint, pool->env, pool->loop, NULL) != HF_OK)
+        return NULL;
+    pool->lanes[pool->count] =
+        (hf__wait_lane){.mux = mux, .config = pool->config, .endpoint = pool->endpoint, .begun_us = hf__now_us()};
+    return &pool->lanes[pool->count++];
 }
 
-void hf__wait_pool_put(hf__wait_pool *pool, const hf__multiplexer *mux)
+hf__wait_lane *hf__wait_pool_get(hf__wait_pool *pool)
 {
     pthread_mutex_lock(&pool->mutex);
-    for (size_t i = 0; i < pool->count; i++)
-        pool->entries[i].busy -= pool->entries[i].mux == mux;
+    hf__wait_lane *lane = best_lane(pool);
+    hf__wait_lane *added = lane == NULL || atomic_load(&lane->users) > 0 ? add_lane(pool) : NULL;
+    if (added != NULL)
+        lane = added;
+    if (lane != NULL)
+        atomic_fetch_add(&lane->users, 1);
     pthread_mutex_unlock(&pool->mutex);
+    return lane;
+}
+
+void hf__wait_lane_begin_batch(hf__wait_lane *lane)
+{
+    atomic_fetch_add(&lane->users, 1);
+    atomic_store(&lane->begun_us, hf__now_us());
+}
+
+void hf__wait_lane_put(hf__wait_lane *lane)
+{
+    atomic_fetch_sub(&lane->users, 1);
 }
 
 void hf__wait_pool_switch_server(hf__wait_pool *pool, const hf_error *cause)
@@ -106,6 +116,6 @@ void hf__wait_pool_switch_server(hf__wait_pool *pool, const hf_error *cause)
         return;
     pthread_mutex_lock(&pool->mutex);
     for (size_t i = 0; i < pool->count; i++)
-        hf__multiplexer_switch_server(pool->entries[i].mux, cause);
+        hf__multiplexer_switch_server(pool->lanes[i].mux, cause);
     pthread_mutex_unlock(&pool->mutex);
 }

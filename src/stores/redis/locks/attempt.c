@@ -295,14 +295,13 @@ static const char *own_note(const hf__operation *op)
 /* Appends ARGV[3]; see lua/part_deadline.lua. */
 static void add_deadline(hf__operation *op)
 {
-    char        count[HF__AWAITED_TEXT], text[24 + HF__AWAITED_TEXT];
-    const char *awaited = hf__operation_awaited(op, count);
+    char text[24];
 
-    if (awaited[0] == '\0') {
+    if (hf__operation_is_unconfirmed(op)) {
         hf__resp_number(&op->text, hf__operation_not_after(op));
         return;
     }
-    snprintf(text, sizeof text, "%" PRId64 " %s", hf__operation_not_after(op), awaited);
+    snprintf(text, sizeof text, "%" PRId64 "*", hf__operation_not_after(op));
     hf__resp_text(&op->text, text);
 }
 
@@ -375,7 +374,7 @@ static void add_once_args(hf__operation *op, const hf__script *script)
     hf__resp_number(&op->text, claim->once->tries);
     hf__resp_number(&op->text, claim->once->counted ? claim->lease_ms + claim->once->keep_ms : 0);
     hf__client_info_write(&op->store->client_info, &op->text, "", claim->note);
-    hf__resp_number(&op->text, op->replicas > 0);
+    hf__resp_number(&op->text, op->confirms);
 }
 
 /* Whether ARGV[5] and ARGV[6] of a mutex's attempt can be left out. */

@@ -3,33 +3,29 @@
 #include "stores/redis/locks/confirm.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/error.h"
 #include "base/time/clock.h"
-#include "stores/redis/connection/errors.h"
-#include "stores/redis/connection/wait_pool.h"
+#include "stores/redis/locks/wait_batch.h"
 
-#define RECOUNT_MIN_MS 500 /* the time that a request must have left to be repeated */
+#define REPEATS_MAX 4
+#define RECOUNT_MIN_MS 500 /* the time that a request must have left to be repeated after a whole wait */
 
 struct hf__confirm {
-    hf__operation   *op; /* NULL if it has completed and only WAIT is pending */
-    hf__wait_pool   *wait_pool;
-    hf__multiplexer *mux;
-    hf__command      wait;
+    hf__wait_member  member;
+    hf__operation   *op; /* NULL if it has completed and only the batch is pending */
     hf__redis       *store;
-    hf__node        *node; /* this reference keeps the wait pool alive */
-    char             text[HF__RESP_SHORT];
-    int64_t          wait_ms;
-    atomic_int       pending;      /* outstanding replies */
-    uint64_t         generation;   /* the connection that delivered the attempt's reply */
-    bool             resend;       /* the attempt must be sent again */
-    bool             is_repeat;    /* an earlier WAIT has counted too few replicas */
-    bool             wait_replied; /* WAIT got a reply on that same connection */
-    int64_t          confirmed;    /* number of replicas; -1 after an error */
-    hf_error         err;          /* why WAIT failed */
+    hf__node        *node;       /* this reference keeps the wait pool alive */
+    atomic_int       pending;    /* the command's reply, and the outcome of a batch that it has joined */
+    uint64_t         generation; /* the connection that delivered that reply */
+    bool             resend;     /* the command must be sent again */
+    bool             has_waited; /* one batch has sat out most of this operation's timeout */
+    unsigned         repeats;
+    int64_t          waited_ms;
+    hf__wait_outcome outcome;
     hf_request       undo;
 
     void (*complete)(hf__operation *op);
@@ -45,36 +41,14 @@ bool hf__confirm_applies(const hf__redis *store, const hf_request *request)
     return request->verb == HF_VERB_ATTEMPT || request->verb == HF_VERB_DETACH || request->complete;
 }
 
-int hf__confirm_replicas(const hf__operation *op)
+bool hf__confirm_is_needed(const hf__operation *op)
 {
-    return hf__confirm_applies(op->store, op->request) ? hf__node_replicas(op->routed.node, &op->store->config) : 0;
-}
-
-bool hf__confirm_begin(hf__operation *op, void (*complete)(hf__operation *op))
-{
-    hf__confirm *confirm = calloc(1, sizeof *confirm);
-
-    if (confirm == NULL)
-        return false;
-    confirm->op = op;
-    confirm->complete = complete;
-    confirm->store = op->store;
-    confirm->node = op->routed.node;
-    confirm->wait_pool = confirm->node->wait_pool;
-    confirm->mux = hf__wait_pool_get(confirm->wait_pool);
-    if (confirm->mux == NULL) {
-        free(confirm);
-        return false;
-    }
-    confirm->store->router->ops->ref(confirm->node);
-    op->confirm = confirm;
-    op->wait_mux = confirm->mux;
-    return true;
+    return hf__confirm_applies(op->store, op->request) && hf__node_confirms(op->routed.node, &op->store->config);
 }
 
 static void confirm_free(hf__confirm *confirm)
 {
-    hf__wait_pool_put(confirm->wait_pool, confirm->mux);
+    hf__wait_lane_put(confirm->member.lane);
     confirm->store->router->ops->unref(confirm->node);
     free(confirm);
 }
@@ -88,6 +62,55 @@ static void finish(hf__confirm *confirm)
     complete(op);
 }
 
+/* ---- the rule ---- */
+
+static bool takes_census(const hf__confirm *confirm)
+{
+    return confirm->store->config.replicas == HF__REPLICAS_REPORTED;
+}
+
+static int awaited(const hf__confirm *confirm)
+{
+    return takes_census(confirm) ? hf__census_awaited(&confirm->outcome.census) : confirm->store->config.replicas;
+}
+
+static int least(const hf__confirm *confirm)
+{
+    return takes_census(confirm) ? hf__census_least(&confirm->outcome.census) : confirm->store->config.replicas;
+}
+
+static bool has_timed_out(const hf__confirm *confirm)
+{
+    return confirm->outcome.confirmed < confirm->outcome.asked;
+}
+
+/* Another member of the batch has had less time. */
+static bool was_cut_short(const hf__confirm *confirm)
+{
+    return confirm->outcome.wait_ms < confirm->member.limit_ms / 2;
+}
+
+/* A replica may have died since the census. A caller that waits repeats its attempt anyway. */
+static bool is_worth_recounting(const hf__confirm *confirm)
+{
+    const hf_request *request = confirm->op->request;
+
+    return takes_census(confirm) && !confirm->has_waited && !(request->verb == HF_VERB_ATTEMPT && request->queue) &&
+           hf__ms_until(request->deadline_us, hf__now_us()) >= RECOUNT_MIN_MS;
+}
+
+/* Whether another batch may bring the confirmations that are missing. */
+static bool is_worth_repeating(const hf__confirm *confirm)
+{
+    int64_t now_us = hf__now_us();
+
+    if (confirm->repeats == REPEATS_MAX || now_us >= confirm->op->request->deadline_us)
+        return false;
+    if (confirm->outcome.err.status != HF_OK)
+        return now_us >= confirm->outcome.deadline_us;
+    return !has_timed_out(confirm) || was_cut_short(confirm) || is_worth_recounting(confirm);
+}
+
 /* ---- unconfirmed grants ---- */
 
 static const char *change_of(const hf_request *request)
@@ -99,31 +122,31 @@ static const char *change_of(const hf_request *request)
     return request->complete ? "marked done" : "detached";
 }
 
-/* `outcome` says what happened to the grant. */
-static void fail(hf__confirm *confirm, const char *outcome)
+static const char *advice_of(const hf__confirm *confirm)
 {
-    hf__operation *op = confirm->op;
-    hf_request    *request = op->request;
-    hf_error       cause = confirm->err;
-    const char    *what = change_of(request);
-    char           address[160];
+    if (!takes_census(confirm))
+        return "check the replicas, or change replicas-timeout= or replicas= in the URL";
+    return "check the replicas and any tool that copies the data, or set replicas-timeout= or replicas= in the URL";
+}
+
+/* `fate` says what happens to the grant. */
+static void fail(hf__confirm *confirm, const char *fate)
+{
+    const hf__wait_outcome *outcome = &confirm->outcome;
+    hf_request             *request = confirm->op->request;
+    const char             *what = change_of(request);
+    char                    address[160];
 
     memset(&request->verdict, 0, sizeof request->verdict);
-    hf__multiplexer_address(confirm->mux, address, sizeof address);
-    if (confirm->confirmed < 0 && cause.status == HF_EREFUSED)
-        request->status = hf__fail(&request->err, cause.status,
-                                   "%s by %s, but not confirmed by replicas, because the server refuses the command "
-                                   "WAIT; give the user +wait, or add replicas=0 to the URL to accept that a failover "
-                                   "may lose locks and marks",
-                                   what, address);
-    else if (confirm->confirmed < 0)
-        request->status = hf__fail(&request->err, cause.status, "%s by %s, but not confirmed by replicas: %s", what,
-                                   address, cause.text);
+    hf__multiplexer_address(confirm->member.lane->mux, address, sizeof address);
+    if (outcome->err.status != HF_OK)
+        request->status = hf__fail(&request->err, outcome->err.status, "%s by %s, but not confirmed by replicas: %s",
+                                   what, address, outcome->err.text);
     else
         request->status = hf__fail(&request->err, HF_ENOQUORUM,
-                                   "%s by %s, but only %" PRId64 " of %d replicas confirmed it in %" PRId64
-                                   " ms; %s; check the replicas, or set replicas-timeout= or replicas= in the URL",
-                                   what, address, confirm->confirmed, op->replicas, confirm->wait_ms, outcome);
+                                   "%s by %s, but only %d of %d replicas confirmed it in %" PRId64 " ms; %s; %s", what,
+                                   address, outcome->confirmed, MAX(awaited(confirm), outcome->census.online),
+                                   confirm->waited_ms, fate, advice_of(confirm));
     finish(confirm);
 }
 
@@ -148,70 +171,65 @@ static void undo(hf__confirm *confirm)
     store->ops->begin(store, &confirm->undo);
 }
 
-/* ---- replies ---- */
-
-/* A replica may have died since the script counted it. A caller that waits repeats its attempt anyway. */
-static bool is_worth_recounting(const hf__confirm *confirm)
+static void give_up(hf__confirm *confirm)
 {
     const hf_request *request = confirm->op->request;
 
-    return confirm->store->config.replicas == HF__REPLICAS_REPORTED && !confirm->is_repeat && confirm->confirmed >= 0 &&
-           !(request->verb == HF_VERB_ATTEMPT && request->queue) &&
-           hf__ms_until(request->deadline_us, hf__now_us()) >= RECOUNT_MIN_MS;
+    if (request->verdict.answer != HF_GRANTED || confirm->outcome.err.status == HF_EUNREACHABLE)
+        fail(confirm, "a failover may lose it");
+    else if (request->queue) /* the caller retries, and a late release would remove its next grant */
+        fail(confirm, "released after the wait");
+    else
+        undo(confirm);
 }
 
-static void conclude(hf__confirm *confirm)
-{
-    hf__operation *op = confirm->op;
-    hf_request    *request = op != NULL ? op->request : NULL;
+/* ---- replies ---- */
 
-    if (op == NULL) {
-        confirm_free(confirm);
-    } else if (!confirm->wait_replied) { /* the outcome is unknown */
-        request->err = confirm->err;
-        request->status = confirm->err.status;
+static void repeat(hf__confirm *confirm)
+{
+    confirm->repeats++;
+    confirm->has_waited |= has_timed_out(confirm) && !was_cut_short(confirm);
+    confirm->member.at_least = has_timed_out(confirm) ? 0 : awaited(confirm);
+    hf__routed_send(&confirm->op->routed, NULL, false);
+}
+
+static void judge(hf__confirm *confirm)
+{
+    hf__wait_outcome *outcome = &confirm->outcome;
+
+    if (outcome->err.status == HF_OK && outcome->generation != confirm->generation)
+        hf__fail(&outcome->err, HF_EUNREACHABLE, "the connection was lost");
+    bool is_valid = outcome->err.status == HF_OK;
+    bool suffices = is_valid && outcome->confirmed >= least(confirm);
+
+    confirm->waited_ms += has_timed_out(confirm) ? outcome->wait_ms : 0;
+    if (suffices && (outcome->confirmed >= awaited(confirm) || !is_worth_repeating(confirm)))
         finish(confirm);
-    } else if (confirm->resend) {
-        confirm->resend = false;
-        hf__routed_send(&op->routed, NULL, false);
-    } else if (confirm->confirmed >= op->replicas) {
-        finish(confirm);
-    } else if (is_worth_recounting(confirm)) {
-        confirm->is_repeat = true;
-        hf__routed_send(&op->routed, NULL, false);
-    } else if (request->verdict.answer != HF_GRANTED) {
-        fail(confirm, "a failover may lose it");
-    } else if (request->queue) { /* the caller retries, and a late release would remove its next grant */
-        fail(confirm, "released after the wait");
-    } else {
-        undo(confirm);
-    }
+    else if (is_worth_repeating(confirm))
+        repeat(confirm);
+    else
+        give_up(confirm);
 }
 
 static void count_reply(hf__confirm *confirm)
 {
-    if (atomic_fetch_sub(&confirm->pending, 1) == 1)
-        conclude(confirm);
+    if (atomic_fetch_sub(&confirm->pending, 1) > 1)
+        return;
+    if (confirm->op == NULL) {
+        confirm_free(confirm);
+    } else if (confirm->resend) {
+        confirm->resend = false;
+        hf__routed_send(&confirm->op->routed, NULL, false);
+    } else {
+        judge(confirm);
+    }
 }
 
-static void wait_done(hf__command *command, redisReply *reply, const hf_error *err)
+static void on_outcome(hf__wait_member *member, const hf__wait_outcome *outcome)
 {
-    hf__confirm *confirm = command->owner;
+    hf__confirm *confirm = (hf__confirm *)member;
 
-    /* On a new connection, WAIT does not cover the attempt's write. */
-    confirm->wait_replied = reply != NULL && confirm->generation == hf__multiplexer_generation(confirm->mux);
-    if (reply == NULL)
-        confirm->err = *err;
-    else if (!confirm->wait_replied)
-        hf__fail(&confirm->err, HF_EUNREACHABLE, "the connection was lost before replicas had confirmed");
-    else if (reply->type == REDIS_REPLY_INTEGER)
-        confirm->confirmed = reply->integer;
-    else if (reply->type == REDIS_REPLY_ERROR)
-        hf__reply_error(confirm->mux, reply, &confirm->err);
-    else
-        hf__reply_unexpected(confirm->mux, &confirm->err);
-    if (reply != NULL)
-        freeReplyObject(reply);
+    confirm->outcome = *outcome;
     count_reply(confirm);
 }
 
@@ -221,7 +239,7 @@ bool hf__confirm_on_reply(hf__confirm *confirm)
     bool              written = request->status == HF_OK && (request->verdict.answer == HF_GRANTED ||
                                                 request->verdict.answer == HF_MARKED || request->verdict.found);
 
-    confirm->generation = hf__multiplexer_generation(confirm->mux);
+    confirm->generation = hf__multiplexer_generation(confirm->member.lane->mux);
     if (!written)
         confirm->op = NULL;
     count_reply(confirm);
@@ -230,7 +248,6 @@ bool hf__confirm_on_reply(hf__confirm *confirm)
 
 void hf__confirm_resend(hf__confirm *confirm)
 {
-    confirm->generation = hf__multiplexer_generation(confirm->mux);
     confirm->resend = true;
     count_reply(confirm);
 }
@@ -248,35 +265,40 @@ void hf__confirm_abandon(hf__operation *op)
 /* ---- sending ---- */
 
 /* Leaves time for the reply, and to release the grant if it is not confirmed. */
-static int64_t wait_ms(const hf__confirm *confirm)
+static void on_join(hf__wait_member *member)
 {
-    int64_t reply_us = hf__now_us() + hf__multiplexer_round_trip_us(confirm->node->mux);
-    int64_t left_ms = hf__ms_until(confirm->op->request->deadline_us, reply_us) * 3 / 4;
-    int64_t max_ms = confirm->op->store->config.replicas_timeout_ms;
+    hf__confirm *confirm = (hf__confirm *)member;
+    int64_t      reply_us = hf__now_us() + hf__multiplexer_round_trip_us(confirm->node->mux);
+    int64_t      left_ms = hf__ms_until(confirm->op->request->deadline_us, reply_us) * 3 / 4;
+    int64_t      limit_ms = MIN(left_ms, confirm->store->config.replicas_timeout_ms);
 
-    if (left_ms > max_ms)
-        left_ms = max_ms;
-    if (confirm->is_repeat)
-        left_ms /= 3;
-    return left_ms > 1 ? left_ms : 1; /* WAIT treats 0 as no timeout */
+    member->limit_ms = MAX(confirm->has_waited ? limit_ms / 3 : limit_ms, 1); /* WAIT treats 0 as no timeout */
+    atomic_fetch_add(&confirm->pending, 1);
 }
 
-hf__command *hf__confirm_wait_command(hf__confirm *confirm)
+static hf__confirm *confirm_new(hf__operation *op, void (*complete)(hf__operation *op))
 {
-    char    count[12], ms[24];
-    int64_t limit_ms = wait_ms(confirm);
+    hf__confirm   *confirm = calloc(1, sizeof *confirm);
+    hf__wait_lane *lane = confirm != NULL ? hf__wait_pool_get(op->routed.node->wait_pool) : NULL;
 
-    confirm->wait_ms = (confirm->is_repeat ? confirm->wait_ms : 0) + limit_ms;
-    snprintf(count, sizeof count, "%d", confirm->op->replicas);
-    snprintf(ms, sizeof ms, "%" PRId64, limit_ms);
-    confirm->wait = (hf__command){.text = confirm->text,
-                                  .deadline_us = confirm->op->request->deadline_us,
-                                  .done = wait_done,
-                                  .owner = confirm,
-                                  .blocks = true};
-    confirm->wait.len = hf__resp_short(confirm->text, HF__WORDS("WAIT", count, ms));
-    confirm->wait_replied = false;
-    confirm->confirmed = -1;
-    atomic_store(&confirm->pending, 2);
-    return &confirm->wait;
+    if (lane == NULL) {
+        free(confirm);
+        return NULL;
+    }
+    confirm->member = (hf__wait_member){.lane = lane, .on_join = on_join, .on_outcome = on_outcome};
+    confirm->op = op;
+    confirm->complete = complete;
+    confirm->store = op->store;
+    confirm->node = op->routed.node;
+    confirm->store->router->ops->ref(confirm->node);
+    return confirm;
+}
+
+hf__multiplexer *hf__confirm_prepare(hf__operation *op, void (*complete)(hf__operation *op))
+{
+    if (op->confirm == NULL && (op->confirm = confirm_new(op, complete)) == NULL)
+        return NULL;
+    atomic_store(&op->confirm->pending, 1);
+    hf__wait_batch_enlist(&op->routed.command, &op->confirm->member);
+    return op->wait_mux = op->confirm->member.lane->mux;
 }

@@ -1,18 +1,20 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * A grant is reported only after the replicas have confirmed it. WAIT follows the attempt in the same write. Both use
- * the wait pool, because WAIT covers only the writes of its own connection and blocks that connection. A refusal is
- * reported at once. Completions, answers from a mark, detaches and hf_renew() are confirmed like grants, but never
- * undone. The watchdog's renewals and other releases are not confirmed.
+ * A grant is reported only after the replicas have confirmed it. The attempt goes through the wait pool, because WAIT
+ * covers only the writes of its own connection and blocks that connection. It shares its WAIT with the commands around
+ * it (wait_batch.h). A refusal is reported at once. Completions, answers from a mark, detaches and hf_renew() are
+ * confirmed like grants, but never undone. The watchdog's renewals and other releases are not confirmed.
  *
- * Unless the URL gives the number of replicas, the client sends the number that the master has last reported. If that
- * is out of date, the script changes nothing and returns the right one (lua/part_replicas.lua), and the command is sent
- * again. So a master without replicas gets no further command, and a new replica counts from the next grant on.
+ * Unless the URL gives the number of replicas, a write waits for all that keep up. If some of those miss the timeout,
+ * the others suffice, and later writes wait only for them. One replica at least must confirm, unless there is none.
+ *
+ * While the master is known to have no replica, the commands use the main connection, and no further one follows. The
+ * script then changes nothing unless it sees that for itself (lua/part_replicas.lua), and is otherwise sent again.
  *
  * A grant that is not confirmed in time fails with HF_ENOQUORUM. A waiting caller retries and finds its grant again,
  * or releases it when the wait ends. If the caller does not wait, the grant is released at once.
  *
- * Two threads may handle the two replies. The later one continues.
+ * Two threads may handle the command's reply and its batch's outcome. The later one continues.
  */
 #ifndef HF_REDIS_CONFIRM_H
 #define HF_REDIS_CONFIRM_H
@@ -26,15 +28,12 @@ typedef struct hf__confirm hf__confirm;
 /* Whether replicas must confirm the request, if there are any. */
 bool hf__confirm_applies(const hf__redis *store, const hf_request *request);
 
-/* How many replicas must confirm the operation on its current node. */
-int hf__confirm_replicas(const hf__operation *op);
+/* Whether the operation needs a confirmation on its current node. */
+[[nodiscard]] bool hf__confirm_is_needed(const hf__operation *op);
 
-/* Sets op->confirm and op->wait_mux before the operation is sent. complete() is to complete its request with
- * request->status. Returns false if there is no connection for it. */
-bool hf__confirm_begin(hf__operation *op, void (*complete)(hf__operation *op));
-
-/* Returns the WAIT that the caller must submit after the operation. From then on the confirmation frees itself. */
-hf__command *hf__confirm_wait_command(hf__confirm *confirm);
+/* Call before each sending of such an operation. Returns its multiplexer, or NULL if there is none. complete() is to
+ * complete its request with request->status. From then on the confirmation, op->confirm, frees itself. */
+[[nodiscard]] hf__multiplexer *hf__confirm_prepare(hf__operation *op, void (*complete)(hf__operation *op));
 
 /* Call one of these three when the operation has a reply or has failed. */
 

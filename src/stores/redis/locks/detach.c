@@ -27,14 +27,13 @@ static void compose(hf__operation *op)
     bool                     renews = op->request->verb == HF_VERB_RENEW;
     const hf_renewal         renewal = {.claim = claim, .lease_ms = detaches ? claim->lease_ms : 0};
     const hf__renew_command *nested = hf__renew_command_of(op->store, claim);
-    char                     awaited[HF__AWAITED_TEXT];
 
     hf__operation_script(op, &hf__script_detach, nested->keys, nested->args + 4);
     nested->write(&op->text, op->store, op->name, op->name_len, renews ? op->request->renewals : &renewal);
     hf__resp_text(&op->text, nested->script->name);
     hf__resp_text(&op->text, detaches ? op->store->client_info.value.bytes : "");
     hf__resp_number(&op->text, renews);
-    hf__resp_text(&op->text, hf__operation_awaited(op, awaited));
+    hf__resp_number(&op->text, hf__operation_is_unconfirmed(op));
 }
 
 void hf__redis_detach(hf__redis *store, hf_request *request)

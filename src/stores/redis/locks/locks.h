@@ -22,7 +22,7 @@ typedef struct hf__redis {
     hf__fair_entries fair_entries;
     hf__client_info  client_info;
     size_t           prefix_len;       /* length of config.prefix */
-    atomic_bool      has_met_replicas; /* a master has reported some */
+    atomic_bool      has_met_replicas; /* a master has had some, or may have */
 } hf__redis;
 
 /* These implement begin(). */

@@ -62,12 +62,12 @@ static void set_command(hf__operation *op, const hf__buffer *text)
 
 static void build_command(hf__operation *op)
 {
-    op->replicas = hf__confirm_replicas(op);
+    op->confirms = hf__confirm_is_needed(op);
     if (op->compose != NULL)
         op->compose(op);
 }
 
-/* Rebuilds the command for another node, which has a different clock, or for another number of replicas. */
+/* Rebuilds the command for another node, which has a different clock, or for a confirmation. */
 static void compose_again(hf__routed_command *routed)
 {
     hf__operation *op = routed->command.owner;
@@ -84,7 +84,7 @@ static bool resend_after_noscript(hf__operation *op)
 {
     if (op->eval.len > 0)
         return false;
-    if (op->met_noscript || op->confirm != NULL || hf__multiplexer_must_reload(mux_of(op), op->script, op->sent_us))
+    if (op->met_noscript || hf__multiplexer_must_reload(mux_of(op), op->script, op->sent_us))
         hf__resp_eval(&op->eval, &op->text, op->script);
     if (op->eval.failed)
         return false;
@@ -97,14 +97,15 @@ static bool resend_after_noscript(hf__operation *op)
     return true;
 }
 
-/* Returns true if the script has found another number of replicas, and the command is being sent again. */
+/* Returns true if the script has not ruled out replicas, and the command is being sent again. */
 static bool resend_after_recount(hf__operation *op, const redisReply *reply)
 {
-    int replicas = hf__reply_replicas(reply);
+    hf__replicas *replicas = &op->routed.node->endpoint.replicas;
+    bool          are_hidden = hf__reply_cannot_see_replicas(reply);
 
-    if (replicas < 0 || op->compose == NULL || op->recounts++ == RECOUNTS_MAX)
+    if (!(are_hidden || hf__reply_finds_replicas(reply)) || op->compose == NULL || op->recounts++ == RECOUNTS_MAX)
         return false;
-    atomic_store(&op->routed.node->endpoint.replicas, replicas);
+    atomic_store(are_hidden ? &replicas->are_hidden : &replicas->are_connected, true);
     compose_again(&op->routed);
     return !op->text.failed && hf__routed_resend(&op->routed);
 }
@@ -129,7 +130,7 @@ static void operation_done(hf__command *command, redisReply *reply, const hf_err
 
     if (retry(op, reply, err))
         return;
-    if (atomic_load(&op->routed.node->endpoint.replicas) > 0)
+    if (hf__node_confirms(op->routed.node, &op->store->config))
         atomic_store(&op->store->has_met_replicas, true);
     if (reply == NULL) {
         request->err = *err;
@@ -146,16 +147,11 @@ static void operation_done(hf__command *command, redisReply *reply, const hf_err
         complete(op);
 }
 
-static hf__multiplexer *prepare(hf__routed_command *routed, hf__command **after)
+static hf__multiplexer *prepare(hf__routed_command *routed)
 {
     hf__operation *op = routed->command.owner;
 
-    if (op->replicas == 0)
-        return routed->node->mux;
-    if (op->confirm == NULL && !hf__confirm_begin(op, complete))
-        return NULL;
-    *after = hf__confirm_wait_command(op->confirm);
-    return op->wait_mux;
+    return op->confirms ? hf__confirm_prepare(op, complete) : routed->node->mux;
 }
 
 static void fail_request(hf_request *request)
@@ -320,14 +316,9 @@ void hf__operation_send(hf__operation *op)
     hf__routed_send(&op->routed, before, op->request->driven);
 }
 
-const char *hf__operation_awaited(const hf__operation *op, char text[HF__AWAITED_TEXT])
+bool hf__operation_is_unconfirmed(const hf__operation *op)
 {
-    if (op->store->config.replicas != HF__REPLICAS_REPORTED || !hf__confirm_applies(op->store, op->request))
-        return "*";
-    if (op->replicas == 0)
-        return "";
-    snprintf(text, HF__AWAITED_TEXT, "%d", op->replicas);
-    return text;
+    return !op->confirms && hf__confirm_applies(op->store, op->request);
 }
 
 int64_t hf__operation_not_after(const hf__operation *op)

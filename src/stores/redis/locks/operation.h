@@ -14,9 +14,8 @@ hf__operation *hf__operation_new(hf__redis *store, hf_request *request, hf__repl
 /* request->not_after_us on the clock of the target node. */
 int64_t hf__operation_not_after(const hf__operation *op);
 
-/* The argument `awaited` of lua/part_replicas.lua. */
-#define HF__AWAITED_TEXT 12
-const char *hf__operation_awaited(const hf__operation *op, char text[HF__AWAITED_TEXT]);
+/* `unconfirmed` of lua/part_replicas.lua. */
+[[nodiscard]] bool hf__operation_is_unconfirmed(const hf__operation *op);
 
 /* Starts the command. The caller appends the keys and then the arguments. */
 void hf__operation_script(hf__operation *op, const hf__script *script, size_t keys, size_t args);

@@ -25,7 +25,7 @@ struct hf__operation {
 
     hf__multiplexer    *wait_mux; /* from the wait pool; NULL: use the node's multiplexer */
     struct hf__confirm *confirm;  /* NULL unless WAIT follows the command */
-    int                 replicas; /* how many must confirm the command as it was composed */
+    bool                confirms; /* the command was composed for a confirmation */
 
     const hf__script  *script;
     hf__reply_handler *on_reply;
@@ -39,7 +39,7 @@ struct hf__operation {
     bool               driven;      /* drive() frees the operation; otherwise its completion does */
     bool               send_source; /* use EVAL from the start */
     bool               met_noscript;
-    uint8_t            recounts;        /* how often the master has reported another number of replicas */
+    uint8_t            recounts;        /* how often a script has asked for a confirmation */
     bool               is_undo;         /* as in hf__command */
     void (*compose)(hf__operation *op); /* builds `text` */
     char storage[];                     /* initial space for the key and the command */

@@ -79,7 +79,6 @@ static void add_last_args(hf__operation *op, const hf__script *script)
 {
     const hf_request *request = op->request;
     const hf_claim   *claim = request->claim;
-    char              awaited[HF__AWAITED_TEXT];
 
     add_common_args(op);
     if (!changes_mark(request))
@@ -91,7 +90,7 @@ static void add_last_args(hf__operation *op, const hf__script *script)
     hf__client_info_write(&op->store->client_info, &op->text, "", request->note != NULL ? request->note : claim->note);
     hf__resp_bytes(&op->text, hf__mark_result(request), hf__mark_result_len(request));
     hf__resp_text(&op->text, request->complete ? "done" : request->try_end == HF_TRY_FAILED ? "failed" : "unused");
-    hf__resp_text(&op->text, hf__operation_awaited(op, awaited));
+    hf__resp_number(&op->text, hf__operation_is_unconfirmed(op));
 }
 
 static void compose_mutex(hf__operation *op)

@@ -39,7 +39,7 @@ end
 
 -- A claim with a tombstone was released before, and min_hold_ms may still keep its grant.
 local function answer_with(mark)
-  local awaited = string.match(ARGV[3], ' (.*)') or ''
+  local unconfirmed = string.sub(ARGV[3], -1) ~= '*'
   --#include part_role.lua
   --#include part_replicas.lua
   local released = redis.call('EXISTS', KEYS[3]) == 0 and release()

@@ -7,10 +7,11 @@
 --          1 the name of the nested renewal
 --          2 the client info, or '' to leave the note as it is
 --          3 '1' for a renewal that WAIT follows
---          4 `awaited` of part_replicas.lua
+--          4 '1' for `unconfirmed` of part_replicas.lua
 -- Returns  The remaining lease (ms), or 0 if the grant has ended.
 --#include part_nested.lua
-local nested, info, confirms, awaited = unpack(take_last(ARGV, 4))
+local nested, info, confirms, unconfirmed = unpack(take_last(ARGV, 4))
+unconfirmed = unconfirmed == '1'
 --#include part_role.lua
 --#include part_replicas.lua
 local holders = KEYS[#KEYS]

@@ -1,11 +1,8 @@
 -- SPDX-License-Identifier: MIT
--- Follows part_role.lua. Ends the script with the error "RECOUNT n" unless the client is going to wait for exactly the
--- n replicas that can confirm a write. `awaited` is the client's number, '' for none, or '*' to skip this check.
--- luacheck: read globals awaited replication count_replicas
-if awaited ~= '*' and (replication or awaited ~= '') then
-  --#include part_count_replicas.lua
-  local count = replication and count_replicas(replication) or 0
-  if count ~= (tonumber(awaited) or 0) then
-    return redis.error_reply('RECOUNT ' .. count)
-  end
+-- Follows part_role.lua. If `unconfirmed` is true, the client believes that the master has no replica, and sends no
+-- WAIT. The script then ends with an error unless INFO says the same.
+-- luacheck: read globals unconfirmed replication
+if unconfirmed and not string.find(replication, '\nconnected_slaves:0', 1, true) then
+  return redis.error_reply(string.find(replication, '\nconnected_slaves:', 1, true) and 'REPLICAS connected' or
+                           'REPLICAS hidden')
 end

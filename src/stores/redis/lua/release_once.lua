@@ -10,14 +10,15 @@
 --          5 info of the holder
 --          6 result, or the padding of contract 33
 --          7 the outcome: 'done', 'failed' or 'unused'
---          8 `awaited` of part_replicas.lua
+--          8 '1' for `unconfirmed` of part_replicas.lua
 -- Returns  For 'done': 1 if this claim made the mark done, now or earlier, otherwise 0. Else as the nested release.
 --#include part_role.lua
 --#include part_nested.lua
 --#include part_mark.lua
 --#include part_holds_mutex.lua
 local mark_key = table.remove(KEYS)
-local nested, digest, claim_fence, mark_ttl, info, result, outcome, awaited = unpack(take_last(ARGV, 8))
+local nested, digest, claim_fence, mark_ttl, info, result, outcome, unconfirmed = unpack(take_last(ARGV, 8))
+unconfirmed = unconfirmed == '1'
 --#include part_replicas.lua
 local plain, tombstone = nested == 'release_plain', KEYS[#KEYS]
 

@@ -78,14 +78,23 @@ void hf__endpoint_set(hf__endpoint *endpoint, hf__hosts *hosts)
     hf__hosts_unref(before);
 }
 
+void hf__replicas_note(hf__replicas *replicas, const hf__census *census)
+{
+    atomic_store(&replicas->are_connected, census->connected > 0);
+    atomic_store(&replicas->awaited, hf__census_awaited(census));
+}
+
 /* The uptime is a difference of whole seconds, which is up to a second too high. */
 void hf__endpoint_note_server(hf__endpoint *endpoint, const hf__server_info *info)
 {
+    if (!info->replicas.is_known)
+        atomic_store(&endpoint->replicas.are_hidden, true);
     pthread_mutex_lock(&endpoint->mutex);
     if (info->run_id[0] != '\0' && strcmp(info->run_id, endpoint->run_id) != 0) {
         if (endpoint->run_id[0] != '\0')
             atomic_store(&endpoint->restarted_us, hf__now_us() - MAX(info->uptime_s - 1, 0) * HF_US_PER_S);
-        atomic_store(&endpoint->replicas, info->online_replicas);
+        atomic_store(&endpoint->replicas.confirmed_offset, 0);
+        hf__replicas_note(&endpoint->replicas, &info->replicas);
         memcpy(endpoint->run_id, info->run_id, sizeof endpoint->run_id);
     }
     pthread_mutex_unlock(&endpoint->mutex);

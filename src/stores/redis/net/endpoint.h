@@ -27,6 +27,16 @@ typedef struct hf__hosts {
 hf__hosts *hf__hosts_new(const hf__host_port *list, size_t count);
 void       hf__hosts_unref(hf__hosts *hosts); /* NULL is allowed */
 
+/* What the client knows about a master's replicas. */
+typedef struct hf__replicas {
+    atomic_bool          are_connected;    /* by the latest census or script */
+    atomic_bool          are_hidden;       /* from scripts, so that each write needs a census */
+    atomic_int           awaited;          /* by the next WAIT */
+    atomic_int_least64_t confirmed_offset; /* of the latest write that a replica has confirmed to this client */
+} hf__replicas;
+
+void hf__replicas_note(hf__replicas *replicas, const hf__census *census);
+
 typedef struct hf__endpoint {
     pthread_mutex_t mutex;
     hf__hosts      *hosts;
@@ -34,7 +44,7 @@ typedef struct hf__endpoint {
     /* What all connections know about the server. */
     char                 run_id[sizeof((hf__server_info *)0)->run_id]; /* guarded by the mutex */
     atomic_int_least64_t restarted_us; /* when it started at the latest, if it has replaced another; else 0 */
-    atomic_int           replicas;     /* how many it has last reported (lua/part_replicas.lua) */
+    hf__replicas         replicas;
 
     /* Called when a connection to these hosts failed or reached the wrong server. It runs on any thread, possibly
      * under a multiplexer's or listener's mutex, so it may only set a flag and wake a thread. Set it before the

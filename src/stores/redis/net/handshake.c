@@ -65,6 +65,7 @@ char *hf__handshake_begin(hf__handshake *handshake, const hf__redis_config *conf
         add_step(handshake, &text, INFO_REPLICATION, HF__WORDS("INFO", "replication"));
         add_step(handshake, &text, INFO_MEMORY, HF__WORDS("INFO", "memory"));
         add_step(handshake, &text, INFO_CRDT, HF__WORDS("INFO", "crdt"));
+        info->hides_eviction = true;
     }
     *len = text.len;
     if (!text.failed)
@@ -113,10 +114,9 @@ static int parse_role(hf__server_info *info, const hf__redis_config *config, con
     char role[32], host[128], port[16];
 
     hf__info_text(reply->str, "role", role, sizeof role);
-    info->replica = strcmp(role, "slave") == 0 || strcmp(role, "replica") == 0;
+    info->replicas = hf__census_of_info(reply->str, 0);
+    info->replica = info->replicas.is_replica;
     info->several_masters = strcmp(role, "active-replica") == 0; /* KeyDB */
-    for (const char *at = reply->str; (at = strstr(at, "state=online")) != NULL; at++)
-        info->online_replicas++;
     if (!info->replica || config->any_role)
         return HF_OK;
     hf__info_text(reply->str, "master_host", host, sizeof host);
@@ -127,6 +127,13 @@ static int parse_role(hf__server_info *info, const hf__redis_config *config, con
                     address, host, port);
 }
 
+static void parse_eviction(hf__server_info *info, const char *memory)
+{
+    info->hides_eviction = hf__info_is(memory, "maxmemory_policy", "") && !hf__info_is(memory, "maxmemory", "0");
+    if (hf__info_may_evict(memory))
+        hf__info_text(memory, "maxmemory_policy", info->eviction, sizeof info->eviction);
+}
+
 static int parse_info(hf__server_info *info, const hf__redis_config *config, int step, const redisReply *reply,
                       const char *address, hf_error *err)
 {
@@ -134,8 +141,8 @@ static int parse_info(hf__server_info *info, const hf__redis_config *config, int
         return parse_server(info, config, reply, address, err);
     if (step == INFO_REPLICATION)
         return parse_role(info, config, reply, address, err);
-    if (step == INFO_MEMORY && hf__info_may_evict(reply->str))
-        hf__info_text(reply->str, "maxmemory_policy", info->eviction, sizeof info->eviction);
+    if (step == INFO_MEMORY)
+        parse_eviction(info, reply->str);
     if (step == INFO_CRDT && strstr(reply->str, "\ncrdt_") != NULL) /* Redis Enterprise's Active-Active */
         info->several_masters = true;
     return HF_OK;

@@ -12,6 +12,7 @@
 
 #include <hiredis/hiredis.h>
 
+#include "stores/redis/protocol/census.h"
 #include "stores/redis/protocol/config.h"
 
 #define HF__HANDSHAKE_MAX 8
@@ -22,13 +23,15 @@ typedef struct hf__server_info {
     char    version[32]; /* redis_version */
     char    valkey[32];  /* valkey_version: empty on Redis */
     bool    replica;
-    int     online_replicas;
     char    eviction[32];    /* the maxmemory-policy, if the server may evict our keys */
+    bool    hides_eviction;  /* the server has not said whether it may */
     bool    several_masters; /* other servers take writes too */
     int64_t uptime_s;
     bool    has_time;
     int64_t offset_us;     /* the server's clock minus hf__now_us() */
     int64_t round_trip_us; /* measured during the handshake */
+
+    hf__census replicas;
 } hf__server_info;
 
 typedef struct hf__handshake {

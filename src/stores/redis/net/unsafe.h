@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Servers that lose locks in normal operation: those that may evict keys, and those that are one of several masters.
+ * Servers that lose locks in normal operation: those that may evict keys or do not say, and those that are one of
+ * several masters.
  *
  * Only the opening of a store refuses them. If a later connection did, a change of the server's settings would end the
  * renewals of all holders.

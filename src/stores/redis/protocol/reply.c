@@ -115,14 +115,14 @@ bool hf__reply_is_noscript(const redisReply *reply)
     return is_error(reply, "NOSCRIPT");
 }
 
-int hf__reply_replicas(const redisReply *reply)
+bool hf__reply_finds_replicas(const redisReply *reply)
 {
-    static const char prefix[] = "RECOUNT ";
+    return is_error(reply, "REPLICAS connected");
+}
 
-    if (reply == NULL || reply->type != REDIS_REPLY_ERROR || strncmp(reply->str, prefix, strlen(prefix)) != 0)
-        return -1;
-    long count = strtol(reply->str + strlen(prefix), NULL, 10);
-    return count >= 0 && count <= INT16_MAX ? (int)count : -1;
+bool hf__reply_cannot_see_replicas(const redisReply *reply)
+{
+    return is_error(reply, "REPLICAS hidden");
 }
 
 bool hf__reply_is_text(const redisReply *reply)

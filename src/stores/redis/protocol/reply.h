@@ -31,8 +31,9 @@ const redisReply *hf__reply_field(const redisReply *reply, const char *name);
 /* Returns the value of an integer reply or a numeric string, and `none` for any other reply. */
 int64_t hf__reply_number(const redisReply *reply, int64_t none);
 
-/* The number in the error of lua/part_replicas.lua, or -1 for any other reply or NULL. */
-int hf__reply_replicas(const redisReply *reply);
+/* The two errors of lua/part_replicas.lua. `reply` may be NULL. */
+[[nodiscard]] bool hf__reply_finds_replicas(const redisReply *reply);
+[[nodiscard]] bool hf__reply_cannot_see_replicas(const redisReply *reply);
 
 /* Whether the server needs the script's source. That is also so if it lacks or denies EVALSHA: an attempt may have been
  * sent with its source, and the lock that it got must be renewed and released. */

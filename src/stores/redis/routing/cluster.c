@@ -377,7 +377,7 @@ static bool has_replicas(hf__cluster *cluster)
 
     pthread_mutex_lock(&cluster->mutex);
     for (hf__peer *peer = cluster->peers; peer != NULL; peer = peer->hh.next)
-        any = any || hf__node_replicas(&peer->node, peer->config) > 0;
+        any = any || hf__node_confirms(&peer->node, peer->config);
     pthread_mutex_unlock(&cluster->mutex);
     return any;
 }

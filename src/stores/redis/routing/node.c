@@ -32,22 +32,27 @@ int hf__node_open(hf__node *node, const hf__redis_config *config, const hf_store
     return status;
 }
 
-int hf__node_replicas(const hf__node *node, const hf__redis_config *config)
+bool hf__node_confirms(const hf__node *node, const hf__redis_config *config)
 {
-    return config->replicas == HF__REPLICAS_REPORTED ? atomic_load(&node->endpoint.replicas) : config->replicas;
+    const hf__replicas *replicas = &node->endpoint.replicas;
+
+    if (config->replicas != HF__REPLICAS_REPORTED)
+        return config->replicas > 0;
+    return atomic_load(&replicas->are_connected) || atomic_load(&replicas->are_hidden);
 }
 
-/* The entry does not count as busy, or the first acquire would open a second connection. */
+/* The lane does not count as busy, or the first acquire would open a second connection. */
 hf__multiplexer *hf__node_first_wait_mux(hf__node *node, const hf__redis_config *config)
 {
-    hf__multiplexer *mux = hf__node_replicas(node, config) > 0 ? hf__wait_pool_get(node->wait_pool) : NULL;
+    hf__wait_lane *lane = hf__node_confirms(node, config) ? hf__wait_pool_get(node->wait_pool) : NULL;
 
-    if (mux != NULL)
-        hf__wait_pool_put(node->wait_pool, mux);
-    return mux;
+    if (lane == NULL)
+        return NULL;
+    hf__wait_lane_put(lane);
+    return lane->mux;
 }
 
-/* An unconfirmed grant is released through the main multiplexer, and then returns its pool entry. The pool therefore
+/* An unconfirmed grant is released through the main multiplexer, and then returns its lane. The pool therefore
  * shuts down before that multiplexer does, and is freed later. */
 void hf__node_shutdown(hf__node *node)
 {

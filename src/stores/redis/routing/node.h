@@ -34,8 +34,8 @@ int hf__node_init(hf__node *node, const hf__host_port *hosts, size_t count, hf_e
 int hf__node_open(hf__node *node, const hf__redis_config *config, const hf_store_env *env, hf__event_loop *loop,
                   int64_t deadline_us, hf_error *err);
 
-/* How many replicas must confirm a grant, as far as the client knows. */
-int hf__node_replicas(const hf__node *node, const hf__redis_config *config);
+/* Whether grants go through the wait pool. They do unless the URL or the client's knowledge rules out replicas. */
+[[nodiscard]] bool hf__node_confirms(const hf__node *node, const hf__redis_config *config);
 
 /* The multiplexer that the first confirmed grant will use, or NULL if no replica must confirm. The routers connect it
  * in advance, because far from the server an acquire has no time for that. */

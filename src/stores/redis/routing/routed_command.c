@@ -50,11 +50,11 @@ static void fail_unsent(hf__command *const *commands, size_t count)
 
 void hf__routed_send(hf__routed_command *routed, hf__command *before, bool driven)
 {
-    hf__command          *list[4], *after = NULL;
+    hf__command          *list[3];
     hf__command          *asking = routed->asking ? asking_new(routed->command.deadline_us) : NULL;
     const hf__router_ops *ops = routed->router->ops;
     hf__node             *node = routed->node;
-    hf__multiplexer      *mux = routed->prepare != NULL ? routed->prepare(routed, &after) : node->mux;
+    hf__multiplexer      *mux = routed->prepare != NULL ? routed->prepare(routed) : node->mux;
     size_t                count = 0;
 
     ops->ref(node);
@@ -63,8 +63,6 @@ void hf__routed_send(hf__routed_command *routed, hf__command *before, bool drive
     if (asking != NULL)
         list[count++] = asking;
     list[count++] = &routed->command;
-    if (after != NULL)
-        list[count++] = after;
     if (driven)
         routed->driven_mux = mux != NULL ? mux : node->mux;
     if (mux != NULL)

@@ -28,9 +28,8 @@ struct hf__routed_command {
     /* Rebuilds the command for a new node. NULL if the command is the same for all nodes. */
     void (*compose)(hf__routed_command *routed);
 
-    /* Called before each sending, unless it is NULL. Returns the multiplexer to use, or NULL if there is none. It may
-     * set a command that follows in the same write. */
-    hf__multiplexer *(*prepare)(hf__routed_command *routed, hf__command **after);
+    /* Called before each sending, unless it is NULL. Returns the multiplexer to use, or NULL if there is none. */
+    hf__multiplexer *(*prepare)(hf__routed_command *routed);
     hf__multiplexer *driven_mux; /* where the latest driven sending went */
 
     /* Retries and redirections. */
