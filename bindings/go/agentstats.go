@@ -18,6 +18,7 @@ var openMeters sync.Map
 // agentStats is the reply to "stats". Its counters begin at 0 in each agent.
 type agentStats struct {
 	Unanswered    int64 `json:"unanswered"`
+	Unconfirmed   int64 `json:"unconfirmed"`
 	Undelivered   int64 `json:"undelivered"`
 	Linger        int64 `json:"linger"` // in milliseconds
 	Renewed       int64 `json:"renewed"`
@@ -97,7 +98,7 @@ func (a *agent) askForStats() <-chan struct{} {
 }
 
 // agentGauges are the gauges of some agents together.
-type agentGauges struct{ down, unanswered, undelivered, linger int64 }
+type agentGauges struct{ down, unanswered, unconfirmed, undelivered, linger int64 }
 
 // scrapeAgents brings the counters of these meters' agents up to date, and returns their gauges.
 func scrapeAgents(meters ...*meter) (gauges agentGauges) {
@@ -125,6 +126,7 @@ func (g *agentGauges) include(a *agent, scrape <-chan struct{}) {
 	}
 	if a.err == nil {
 		g.unanswered += a.stats.Unanswered
+		g.unconfirmed += a.stats.Unconfirmed
 		g.undelivered += a.stats.Undelivered
 		g.linger = max(g.linger, a.stats.Linger)
 	}

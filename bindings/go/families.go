@@ -62,6 +62,7 @@ func (m *meter) prefixFamilies() []MetricFamily {
 func (m *meter) agentFamilies(agents agentGauges) []MetricFamily {
 	return []MetricFamily{
 		gauge("unanswered_acquires", "Acquires in progress whose last request got no reply.", only(agents.unanswered)),
+		gauge("unconfirmed_acquires", "Acquires in progress that wait for replicas.", only(agents.unconfirmed)),
 		gauge("undelivered_releases", "Releases that have not reached the store yet.", only(agents.undelivered)),
 		gauge("linger_seconds", "Time for which a minimum hold still needs this client.",
 			inSeconds(only(agents.linger*1000))),

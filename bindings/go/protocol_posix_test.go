@@ -369,7 +369,7 @@ func TestThePinIsNeededAndOutlastsItsAgent(t *testing.T) {
 
 func TestAScrapeHasEachFigureOfTheAgent(t *testing.T) {
 	s := connectedScript(t)
-	const stats = `"status":"HF_OK","unanswered":1,"undelivered":2,"linger":3000,"renewed":%[1]d1,"attempts":%[1]d2,` +
+	const stats = `"status":"HF_OK","unanswered":1,"unconfirmed":3,"undelivered":2,"linger":3000,"renewed":%[1]d1,"attempts":%[1]d2,` +
 		`"releases":%[1]d3,"renewals":%[1]d4,"errors":%[1]d5,"notifications":%[1]d6,"unrecorded":%[1]d7`
 	for tens := 1; tens <= 2; tens++ {
 		scrape := s.agent.askForStats()
@@ -383,7 +383,7 @@ func TestAScrapeHasEachFigureOfTheAgent(t *testing.T) {
 	gauges.include(s.agent, make(chan struct{}))
 	gauges.include(s.agent, make(chan struct{}))
 	expectFigures(t, s.meter.snapshot(gauges), figures{
-		"unanswered_acquires": 2, "undelivered_releases": 4, "linger_seconds": 3, "agents_down": 0,
+		"unanswered_acquires": 2, "unconfirmed_acquires": 6, "undelivered_releases": 4, "linger_seconds": 3, "agents_down": 0,
 		"renewed_total": 21, "requests_total attempt": 22, "requests_total release": 23, "requests_total renew": 24,
 		"request_errors_total": 25, "notifications_total": 26, "unrecorded_total": 27,
 	})

@@ -300,6 +300,7 @@ typedef struct hf_snapshot {
     uint64_t     lingers_ms;    /* gauge: how long min_hold_ms still keeps names that hf_close() would free */
     uint64_t     unanswered;    /* gauge: acquires in progress whose last request the store did not answer */
     uint64_t     unrecorded;    /* runs and successes of jobs that could not be recorded for hf_list_jobs() */
+    uint64_t     unconfirmed;   /* gauge: acquires in progress that wait for the store's replicas */
 } hf_snapshot;
 
 /* Fills *snapshot, whose size must be set. Cheap. */

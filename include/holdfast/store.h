@@ -124,6 +124,18 @@
  *  34 The core sets `may_stay` if the claim was far back at its last counted place, and has not been notified since. A
  *     store may then check only that the claim is still queued and blocked, and that no mark refuses it. It renews the
  *     claim, sets `stayed`, and refuses without a place or a holder. A store may ignore or clear `may_stay`.
+ *
+ *  A server may answer at once, and still have to wait for its replicas. A store may ignore this rule.
+ *
+ *  35 The store sets `unconfirmed` while an attempt waits for replicas, and leaves it set if the attempt fails for lack
+ *     of them. The core may read it at any time, so the store must write it atomically.
+ *
+ *  With HF_CAP_SETS, the members of a set can share one message.
+ *
+ *  36 begin_all() begins up to HF_SET_MAX requests on different names, which are either all attempts or all releases.
+ *     None is driven, and the first has the earliest deadline. The attempts are the first of their claims, do not queue,
+ *     and are for mutexes that are not fair and have no `once`. The store may refuse them all without a holder, and the
+ *     core then asks for each name with begin().
  */
 
 #include <holdfast.h>
@@ -140,6 +152,7 @@ typedef struct hf_id {
 
 #define HF_DIGEST_SIZE 32
 #define HF_TRIES_SHOWN_MAX 1000 /* contract 33 */
+#define HF_SET_MAX 500          /* contract 36 */
 
 /* The terms of an hf_once() handle. */
 typedef struct hf_once_terms {
@@ -304,6 +317,7 @@ struct hf_request {
     int64_t tries; /* attempt: contract 32; initially 0 */
 
     bool may_stay, stayed; /* attempt: contract 34 */
+    bool unconfirmed;      /* attempt: contract 35 */
 };
 
 /* The core's services to a store. Valid until close() returns. */
@@ -359,7 +373,8 @@ enum hf_capability {
     HF_CAP_LEASED_PLACE = 1 << 14, /* contract 27 */
     HF_CAP_FORGET = 1 << 15,       /* contract 30; only with HF_CAP_ONCE */
     HF_CAP_NONBLOCKING = 1 << 16,  /* begin() neither blocks nor raises SIGPIPE, so it may run on the user's thread */
-    HF_CAP_SHARED_INPUT = 1 << 17  /* the table has share_input() and read_input() */
+    HF_CAP_SHARED_INPUT = 1 << 17, /* the table has share_input() and read_input() */
+    HF_CAP_SETS = 1 << 18          /* the table has begin_all(); only with HF_CAP_NONBLOCKING */
 };
 
 struct hf_url;
@@ -432,6 +447,9 @@ typedef struct hf_store_ops {
      */
     int (*share_input)(hf_store *store, int fd);
     void (*read_input)(hf_store *store);
+
+    /* Like begin(), for several requests: contract 36. The core uses it only with HF_CAP_SETS. */
+    void (*begin_all)(hf_store *store, hf_request *const requests[], size_t count);
 } hf_store_ops;
 
 /*

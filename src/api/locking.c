@@ -12,6 +12,7 @@
 #include "core/drivers/all.h"
 #include "core/grants/accessors.h"
 #include "core/grants/held_grant.h"
+#include "core/grants/own_renewal.h"
 #include "core/grants/unconfirmed.h"
 #include "core/machines/acquire.h"
 #include "core/machines/release.h"
@@ -137,7 +138,7 @@ int hf_renew(hf_lock *lock, int64_t lease_ms, hf_error *err)
         return hf__fail(err, HF_EINVALID, "a lease of %" PRId64 " ms is out of range", lease_ms);
     if (lock->all != NULL)
         return hf__all_renew(lock, lease_ms, err);
-    return hf__renew_until(lock, lease_ms, HF_NEVER_US, err);
+    return hf__renew_until(&lock, 1, lease_ms, HF_NEVER_US, err);
 }
 
 int hf_cancel(hf_lock *lock)

@@ -74,6 +74,7 @@ static void put_gauges(output *out, const hf_snapshot *stats)
     put_gauge(out, "held", stats->holds, "Grants held now.");
     put_gauge(out, "waiting", stats->waiting, "Acquires in progress.");
     put_gauge(out, "unanswered_acquires", stats->unanswered, "Acquires in progress whose last request got no reply.");
+    put_gauge(out, "unconfirmed_acquires", stats->unconfirmed, "Acquires in progress that wait for replicas.");
     put_gauge(out, "undelivered_releases", stats->undelivered, "Releases that have not reached the store yet.");
     put_seconds_family(out, "linger_seconds", "gauge", "Time for which a minimum hold still needs this client.");
     put(out, PREFIX "linger_seconds " SECONDS "\n", FROM_US(stats->lingers_ms * 1000));

@@ -5,6 +5,7 @@
 #include "base/threads/process_stats.h"
 #include "base/time/clock.h"
 #include "core/client/client.h"
+#include "core/machines/wait_status.h"
 
 int hf_stats(hf_client *client, hf_snapshot *snapshot)
 {
@@ -21,6 +22,7 @@ int hf_stats(hf_client *client, hf_snapshot *snapshot)
     hf__client_lock(client);
     now = client->stats;
     now.news = client->waiters.notifications;
+    hf__count_delayed_acquires(client, &now);
     now.undelivered = client->renewer.pending_count - client->renewer.optional_count;
     now.lingers_ms = (uint64_t)hf__ms_until(client->lingers_until_us, hf__now_us());
     hf__client_unlock(client);

@@ -38,6 +38,7 @@ static void put_snapshot(PyObject **figures, const hf_snapshot *stats, first_att
     put(figures, "held", "", stats->holds);
     put(figures, "waiting", "", stats->waiting);
     put(figures, "unanswered_acquires", "", stats->unanswered);
+    put(figures, "unconfirmed_acquires", "", stats->unconfirmed);
     put(figures, "undelivered_releases", "", stats->undelivered);
     put(figures, "linger_seconds", "", stats->lingers_ms * 1000);
     put(figures, "acquires", "acquired", stats->acquired);

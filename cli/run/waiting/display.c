@@ -68,13 +68,20 @@ static void query_holder(struct display *display)
     free(holder);
 }
 
+static const char *summary_of(const struct display *display)
+{
+    if (display->awaits_replicas)
+        return "not confirmed by the replicas";
+    return display->summary != NULL ? display->summary : "holder unknown";
+}
+
 static char *line(const struct display *display)
 {
     char *text, waited[32];
 
     duration_format((clock_now_us() - display->began_us) / 1000, waited, sizeof(waited));
     if (asprintf(&text, "holdfast: waiting for %s (%s), %s, store %s", display->escaped_name, waited,
-                 display->summary != NULL ? display->summary : "holder unknown", display->store) < 0)
+                 summary_of(display), display->store) < 0)
         return NULL;
     return text;
 }
@@ -121,7 +128,8 @@ static bool is_answering(struct display *display)
         display->asked_us = now;
     display->attempts = stats.attempts;
     display->server_errors = stats.server_errors;
-    if (stats.unanswered > 0)
+    display->awaits_replicas = stats.unconfirmed > 0;
+    if (stats.unanswered > 0 || stats.unconfirmed > 0)
         return false;
     if (!doubtful && now - display->asked_us < IDLE_US)
         return true;
@@ -131,10 +139,10 @@ static bool is_answering(struct display *display)
 
 static void tell_systemd(const struct display *display)
 {
-    const char *summary = display_store_is_down(display) ? "no answer from the store" : display->summary;
+    bool is_silent = display_store_is_down(display) && !display->awaits_replicas;
 
-    notify_status("waiting for %s, %s, store %s", display->escaped_name, summary != NULL ? summary : "holder unknown",
-                  display->store);
+    notify_status("waiting for %s, %s, store %s", display->escaped_name,
+                  is_silent ? "no answer from the store" : summary_of(display), display->store);
 }
 
 /* Reports the start and end of an outage. */
@@ -149,13 +157,19 @@ static void check_store(struct display *display)
     tell_systemd(display);
     if (display->drawn)
         log_raw("\r\033[K");
-    log_message(reported ? "the store %s answers again; still waiting for %s"
-                         : "the store %s does not answer; still waiting for %s",
-                display->store, display->escaped_name);
+    log_message("the store %s %s; still waiting for %s", display->store,
+                reported                   ? "answers again"
+                : display->awaits_replicas ? "answers, but its replicas do not confirm the grant"
+                                           : "does not answer",
+                display->escaped_name);
 }
 
 static void show(struct display *display)
 {
+    hf_snapshot stats = {.size = sizeof(stats)};
+
+    hf_stats(display->client, &stats);
+    display->awaits_replicas = stats.unconfirmed > 0;
     if (display->failed_checks == 0)
         query_holder(display);
     tell_systemd(display);

@@ -16,6 +16,7 @@ struct display {
     bool        live;  /* redraw the line on a terminal */
     bool        once;  /* print the line once: --verbose without a terminal */
     bool        drawn;
+    bool        awaits_replicas; /* at the last check or update */
     int64_t     began_us;
     int64_t     next_us;  /* time of the next update; INT64_MAX: never */
     int64_t     store_us; /* time of the next check whether the store responds */

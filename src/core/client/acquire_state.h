@@ -42,6 +42,7 @@ typedef struct hf__bounds {
     const hf_stop     *closing;    /* of the client that reports a non-blocking hf_all; may be NULL */
     bool              *has_waited; /* the acquire sets it when it has a reason to wait; may be NULL */
     bool               fair;       /* the claim is fair if the store allows it, whatever the handle's options */
+    bool               together;   /* the first attempt shares a message with those of other members (contract 36) */
 } hf__bounds;
 
 typedef struct hf__acquire hf__acquire;
@@ -73,6 +74,7 @@ struct hf__acquire {
     uint8_t  phase;                      /* enum hf__acquire_phase */
     bool     by_handle, occupies_handle; /* the handle is the owner; this acquire set lock->occupied */
     bool     needs_undo;                 /* the store may have the claim */
+    bool     unconfirmed;                /* the last attempt has failed for lack of replicas */
     bool     refused;                    /* at least one attempt was refused */
     bool     far_back;                   /* in the store's queue, with no notification or failure since */
     bool     waits_for_period;           /* the extension has set until_us */

@@ -2,6 +2,8 @@
 /* Waking a handle's acquires, and signalling losses on its descriptor. */
 #include "core/client/lock.h"
 
+#include <string.h>
+
 #include <utlist.h>
 
 #include "base/assert.h"
@@ -49,4 +51,14 @@ int64_t hf__lock_lease_ms(const hf_lock *lock)
     int64_t lease_ms = lock->lease_ms > 0 ? lock->lease_ms : lock->client->watchdog_ms;
 
     return lock->max_hold_ms > 0 && lock->max_hold_ms < lease_ms ? lock->max_hold_ms : lease_ms;
+}
+
+size_t hf__members_together(hf_lock *const members[], size_t count)
+{
+    size_t size = 1;
+
+    while (size < count && size < HF_SET_MAX && members[size]->client == members[0]->client &&
+           strcmp(members[size - 1]->name, members[size]->name) != 0)
+        size++;
+    return size;
 }

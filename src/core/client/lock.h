@@ -72,6 +72,10 @@ void hf__lock_lost_remove(hf_lock *lock);
 void hf__lock_lost_orphan(hf_lock *lock);
 void hf__lock_lost_clear(hf_lock *lock);
 
+/* Returns how many of these members of a set can share a request with the first: they have its client, and different
+ * names. It is from 1 to HF_SET_MAX. Members of one name must be neighbours. */
+[[nodiscard]] size_t hf__members_together(hf_lock *const members[], size_t count);
+
 /* Returns the lease with which a grant begins. */
 int64_t hf__lock_lease_ms(const hf_lock *lock);
 

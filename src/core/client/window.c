@@ -44,7 +44,7 @@ static void forget_old_congestion(hf__window *window, int64_t now_us)
         window->extra = MAX(window->extra, 0);
 }
 
-static bool has_room(const hf__window *window)
+bool hf__window_has_room(const hf__window *window)
 {
     return window->admitted_count < (unsigned)(HF__WINDOW_ROOM + window->extra);
 }
@@ -91,7 +91,7 @@ static void admit_next(hf__window *window, int64_t now_us)
 
 static void fill(hf__window *window, int64_t now_us)
 {
-    while (window->waiting_count > 0 && has_room(window))
+    while (window->waiting_count > 0 && hf__window_has_room(window))
         admit_next(window, now_us);
 }
 
@@ -102,7 +102,7 @@ bool hf__window_enter(hf_client *client, hf__window_entry *entry, int rank, int6
     HF_ASSERT(entry->state == HF__WINDOW_OUTSIDE, "a request leaves the window before it enters again");
     entry->rank = (uint8_t)rank;
     forget_old_congestion(window, now_us);
-    if (entry->wake == NULL || has_room(window)) {
+    if (entry->wake == NULL || hf__window_has_room(window)) {
         admit(window, entry, now_us);
         return true;
     }

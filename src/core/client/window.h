@@ -16,6 +16,8 @@
  * A new acquire waits here for at most its own wait plus three quarters of the server timeout. A release for which no
  * thread waits reports a failure after those three quarters, but the client still delivers it in the background.
  *
+ * The members of a set that share one message (contract 36) count as one request, and do so only while there is room.
+ *
  * All functions run under the client's mutex.
  */
 #ifndef HF_CORE_WINDOW_H
@@ -65,6 +67,8 @@ bool hf__window_enter(hf_client *client, hf__window_entry *entry, int rank, int6
 
 /* Call after the request's completion, or to give up. Accepts an entry in any state. */
 void hf__window_leave(hf_client *client, hf__window_entry *entry, bool answered, int64_t now_us);
+
+[[nodiscard]] bool hf__window_has_room(const hf__window *window);
 
 unsigned hf__window_least_room(const hf__window *window);
 void     hf__window_note_sign(hf_client *client, int sign, int64_t now_us);

@@ -16,6 +16,7 @@
 #include "core/drivers/fan_out.h"
 #include "core/drivers/worker.h"
 #include "core/grants/held_grant.h"
+#include "core/grants/own_renewal.h"
 #include "core/grants/unconfirmed.h"
 #include "core/machines/rounds.h"
 #include "core/machines/wait_status.h"
@@ -405,11 +406,14 @@ int64_t hf__all_left(hf_lock *lock, hf__left_fn *left)
 
 int hf__all_renew(hf_lock *lock, int64_t lease_ms, hf_error *err)
 {
-    int64_t bound_us = one_timeout_from_now(lock->all);
-    int     status = HF_OK;
+    hf__all *all = lock->all;
+    int64_t  bound_us = one_timeout_from_now(all);
+    int      status = HF_OK;
 
-    for (size_t i = 0; i < lock->all->count && status == HF_OK; i++)
-        status = hf__renew_until(lock->all->members[i], lease_ms, bound_us, err);
+    for (size_t from = 0, size = 0; from < all->count && status == HF_OK; from += size) {
+        size = hf__members_together(&all->members[from], all->count - from);
+        status = hf__renew_until(&all->members[from], size, lease_ms, bound_us, err);
+    }
     return status;
 }
 

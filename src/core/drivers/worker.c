@@ -34,6 +34,7 @@ typedef struct recipient {
     hf_done_fn *done;
     void       *arg;
     bool        is_core; /* the op is a part of a larger one, so the worker's thread calls `done` */
+    hf__bundle *bundle;  /* takes the op's first request, or NULL */
 } recipient;
 
 typedef struct hf__op {
@@ -515,6 +516,46 @@ static void send_at_once(hf__op *op)
     step_at_once(op, send);
 }
 
+/* Under the mutex. A hand-over needs the attempt that follows its release, so it goes alone. */
+static bool may_join_bundle(const hf__op *op)
+{
+    return op->to.bundle != NULL && (op->kind != OP_RELEASE || op->release.next == NULL) && may_send_at_once(op);
+}
+
+/* Under the mutex. The bundle's first op keeps the client entered until the bundle is sent, and stands for all of them
+ * in the window. */
+static bool join_bundle(hf__op *op)
+{
+    hf__bundle *bundle = op->to.bundle;
+    hf_request *request = op_request(op);
+
+    if (bundle->count == 0 && hf__client_enter(op->client, NULL) != HF_OK)
+        return false;
+    if (bundle->count > 0)
+        hf__window_leave(op->client, op->kind == OP_ACQUIRE ? &op->acquire.entry : &op->release.entry, false,
+                         hf__now_us());
+    op->state = OP_IN_FLIGHT;
+    op->step = HF__NEXT_SEND;
+    request->owner = op;
+    request->done = op_on_reply;
+    bundle->client = op->client;
+    bundle->requests[bundle->count++] = request;
+    return true;
+}
+
+void hf__worker_send_bundle(hf__bundle *bundle)
+{
+    hf_client *client = bundle->client;
+
+    if (bundle->count == 0)
+        return;
+    HF_ASSERT_UNLOCKED("the core holds no lock when it begins a request");
+    client->store->ops->begin_all(client->store, bundle->requests, bundle->count);
+    hf__client_lock(client);
+    hf__client_leave(client);
+    hf__client_unlock(client);
+}
+
 static void op_launch(hf__op *op)
 {
     hf_client *client = op->client;
@@ -522,6 +563,8 @@ static void op_launch(hf__op *op)
     hf__client_lock(client);
     if (op->step == HF__NEXT_DONE)
         (op->to.is_core ? make_ready : make_done)(op);
+    else if (may_join_bundle(op) && join_bundle(op))
+        op->to.bundle = NULL;
     else if (may_send_at_once(op) && hf__client_enter(client, NULL) == HF_OK)
         send_at_once(op);
     else if (op->kind == OP_RELEASE)
@@ -559,7 +602,7 @@ static int release_op_new(hf__op **op, hf_lock *lock, recipient to)
 {
     int status = op_new(op, lock, OP_RELEASE, to);
 
-    if (status == HF_OK && !hf__client_can(lock->client, HF_CAP_IN_CALL))
+    if (status == HF_OK && to.bundle == NULL && !hf__client_can(lock->client, HF_CAP_IN_CALL))
         (*op)->release.entry.wake = release_wake;
     return status;
 }
@@ -625,15 +668,15 @@ void hf__worker_post_grant(hf__op *op, const hf_grant *grant)
     hf__worker_post(op, HF_OK, &(hf_error){0});
 }
 
-int hf__worker_part_acquire(hf_lock *lock, int64_t wait_ms, bool by_handle, const hf__bounds *bounds, hf_done_fn *next,
-                            void *arg)
+int hf__worker_part_acquire(hf_lock *lock, int64_t wait_ms, bool by_handle, const hf__bounds *bounds,
+                            hf__bundle *bundle, hf_done_fn *next, void *arg)
 {
-    return start_acquire(lock, wait_ms, by_handle, bounds, (recipient){next, arg, .is_core = true});
+    return start_acquire(lock, wait_ms, by_handle, bounds, (recipient){next, arg, .is_core = true, .bundle = bundle});
 }
 
-int hf__worker_part_release(hf_lock *lock, int64_t bound_us, hf_done_fn *next, void *arg)
+int hf__worker_part_release(hf_lock *lock, int64_t bound_us, hf__bundle *bundle, hf_done_fn *next, void *arg)
 {
-    return start_release(lock, NULL, bound_us, (recipient){next, arg, .is_core = true});
+    return start_release(lock, NULL, bound_us, (recipient){next, arg, .is_core = true, .bundle = bundle});
 }
 
 int hf__worker_part_pause(hf_lock *lock, int64_t until_us, hf_done_fn *next, void *arg)

@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include <holdfast.h>
+#include <holdfast/store.h>
 
 #include "core/client/worker_state.h"
 
@@ -35,11 +35,21 @@ int  hf__worker_reserve(struct hf__op **op, hf_lock *lock, hf_done_fn *done, voi
 void hf__worker_post(struct hf__op *op, int status, const hf_error *err);
 void hf__worker_post_grant(struct hf__op *op, const hf_grant *grant);
 
+/* The first requests of several parts of one client, which share a message to its store (contract 36). */
+typedef struct hf__bundle {
+    hf_client         *client;
+    size_t             count;
+    struct hf_request *requests[HF_SET_MAX];
+} hf__bundle;
+
+/* Begins the requests that the parts have added. The parts may have ended when it returns. */
+void hf__worker_send_bundle(hf__bundle *bundle);
+
 /* These begin a part of a larger operation. Its `next` runs on the worker's thread with no mutex held, and not in
- * hf_dispatch(). They return HF_OK, or HF_ECLOSED or HF_EEXHAUSTED: then `next` is not called. */
+ * hf_dispatch(). They return HF_OK, or HF_ECLOSED or HF_EEXHAUSTED: then `next` is not called. A part adds its first request to `bundle`, unless that is NULL. */
 int hf__worker_part_acquire(hf_lock *lock, int64_t wait_ms, bool by_handle, const struct hf__bounds *bounds,
-                            hf_done_fn *next, void *arg);
-int hf__worker_part_release(hf_lock *lock, int64_t bound_us, hf_done_fn *next, void *arg);
+                            hf__bundle *bundle, hf_done_fn *next, void *arg);
+int hf__worker_part_release(hf_lock *lock, int64_t bound_us, hf__bundle *bundle, hf_done_fn *next, void *arg);
 int hf__worker_part_pause(hf_lock *lock, int64_t until_us, hf_done_fn *next, void *arg);
 
 static inline const char *hf__worker_start_failure(int status)

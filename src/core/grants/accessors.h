@@ -10,9 +10,6 @@ struct hf__held_grant;
 /* Under the mutex. Returns the grant of the calling thread or of the handle, or NULL. */
 struct hf__held_grant *hf__caller_grant(hf_lock *lock);
 
-/* Implements hf_renew() for a single lock. Waits for the store until bound_us at most. */
-int hf__renew_until(hf_lock *lock, int64_t lease_ms, int64_t bound_us, hf_error *err);
-
 typedef int64_t hf__left_fn(const struct hf__held_grant *held, int64_t now_us);
 
 /* Implements hf_left() or hf_left_at_most() for a single lock. */

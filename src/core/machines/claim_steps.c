@@ -16,6 +16,7 @@
 
 #include "base/assert.h"
 #include "base/error.h"
+#include "base/request.h"
 #include "base/id.h"
 #include "base/threads/thread.h"
 #include "base/time/clock.h"
@@ -71,14 +72,6 @@ bool hf__claim_is_cancelled(const hf__acquire *a)
     return a->cancelled || a->stopped || hf__bounds_cancel(&a->bounds);
 }
 
-void hf__claim_count_failures(hf__acquire *a, unsigned failures)
-{
-    hf_snapshot *stats = &a->lock->client->stats;
-
-    stats->unanswered = stats->unanswered + (failures > 0) - (a->failures > 0);
-    a->failures = failures;
-}
-
 static void count_wait(hf__acquire *a)
 {
     const char *name = a->lock->name;
@@ -113,7 +106,6 @@ static int finish(hf__acquire *a, int status)
     HF_ASSERT(a->hand_over == HF__HAND_OVER_NONE, "an acquire outlasts the attempt of its hand-over");
     HF_ASSERT(status == HF_OK || !a->needs_undo,
               "a claim that may be in the store is released before an acquire fails");
-    hf__claim_count_failures(a, 0);
     hf__local_queue_leave(a, NULL);
     a->phase = HF__PHASE_DONE;
     a->status = status;
@@ -297,7 +289,7 @@ static int attempt_through_window(hf__acquire *a, int64_t now_us)
 
     if (a->serial || a->refused || (a->needs_undo && a->failures == 0) || a->partner != NULL)
         return hf__claim_send_attempt(a, now_us);
-    a->entry.wake = on_admission;
+    a->entry.wake = a->bounds.together ? NULL : on_admission;
     if (hf__window_enter(client, &a->entry, HF__WINDOW_ATTEMPT, now_us))
         return hf__claim_send_attempt(a, now_us);
     a->phase = HF__PHASE_WINDOW;
@@ -313,7 +305,9 @@ static int wait_for_window(hf__acquire *a, int64_t now_us)
         return HF__NEXT_SLEEP;
     if (a->entry.state != HF__WINDOW_WAITING && now_us < a->budget_us)
         return hf__claim_send_attempt(a, now_us);
-    if (a->failures == 0)
+    if (a->failures == 0 && hf__store_awaits_replicas(a->lock->client))
+        a->status = hf__fail_unconfirmed(a->lock->client, &a->err);
+    else if (a->failures == 0)
         a->status = hf__window_fail(a->lock->client, now_us, &a->err);
     hf__local_queue_save_status(a, now_us);
     return hf__claim_give_up(a, now_us);
@@ -460,7 +454,7 @@ int hf__claim_on_refused(hf__acquire *a, int64_t now_us)
     a->needs_undo = a->needs_undo || a->request.queue;
     if (a->request.queue)
         a->place_until_us = hf__after_ms(a->sent_us, verdict->lease_ms);
-    hf__claim_count_failures(a, 0);
+    a->failures = 0;
     a->status = HF_BUSY;
     note_place(a);
     hf__local_queue_save_status(a, now_us);
@@ -494,7 +488,8 @@ int hf__claim_on_failed(hf__acquire *a, int64_t now_us)
     bool goes_on = outlasts_failure(a);
 
     a->needs_undo = true;
-    hf__claim_count_failures(a, a->failures + 1);
+    a->failures++;
+    a->unconfirmed = hf__request_is_unconfirmed(&a->request);
     if (a->request.not_after_us > a->held->not_after_us) /* the store's clock may have been set back */
         a->held->not_after_us = a->request.not_after_us;
     a->lock->client->stats.server_errors++;

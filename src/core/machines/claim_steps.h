@@ -19,7 +19,6 @@ bool    hf__claim_is_cancelled(const hf__acquire *a);
 int64_t hf__claim_request_deadline(const hf__acquire *a, int64_t now_us);
 void    hf__claim_copy_mark(hf_request *request, const hf_mark *mark, const unsigned char digest[HF_DIGEST_SIZE],
                             const void *result);
-void    hf__claim_count_failures(hf__acquire *a, unsigned failures);
 bool    hf__claim_is_interrupted(hf__acquire *a);
 bool    hf__claim_lease_is_short(const hf__acquire *a);
 

@@ -52,10 +52,40 @@ static void acquire_next(hf__rounds *r, int64_t wait_ms)
     r->bounds.fair = r->taken > 0 && wait_ms != HF_NOWAIT;
 }
 
+/* Contract 36. A forced claim is in the store already. */
+static bool is_plain_mutex(hf_lock *member)
+{
+    hf__client_lock(member->client);
+    bool is_forced = member->forced != NULL;
+    hf__client_unlock(member->client);
+    return member->kind == HF_KIND_MUTEX && !member->fair && !is_forced;
+}
+
+static bool may_ask_at_once(const hf__rounds *r)
+{
+    if (r->count == 1 || !hf__client_takes_set(r->members[0]->client))
+        return false;
+    for (size_t i = 0; i < r->count; i++)
+        if (!is_plain_mutex(r->members[i]) || (i > 0 && hf__members_together(&r->members[i - 1], 2) < 2))
+            return false;
+    return true;
+}
+
+static void ask_at_once(hf__rounds *r)
+{
+    r->step = HF__ROUNDS_ACQUIRE;
+    r->batch = &r->members[r->taken];
+    r->batch_size = hf__members_together(r->batch, r->count - r->taken);
+    r->wait_ms = HF_NOWAIT;
+    r->bounds.together = true;
+}
+
 /* Rounds begin in turn with the lowest name, so that rivals take their names in one order, and with the member that has
  * refused, which may be stuck. If the last round never got its first member, the next one waits for the same. */
 static void begin_round(hf__rounds *r)
 {
+    r->refused = r->round > 0 ? r->refused : 0;
+    r->bounds.together = false;
     r->first = r->first == 0 || r->refused == r->first ? r->refused : 0;
     r->round++;
     r->patience_ms = 0;
@@ -110,6 +140,8 @@ static void undo_round(hf__rounds *r)
         r->batch_size = r->taken;
         while (r->taken > 0)
             hf__caller_waive_min_hold(r->held[--r->taken]);
+    } else if (r->round == 0 && r->status == HF_BUSY) { /* the store has not said who holds which member */
+        begin_round(r);
     } else if (!is_worth_another_round(r) || hf__now_us() >= r->until_us) {
         r->step = HF__ROUNDS_DONE;
     } else if (!needs_pause(r)) {
@@ -156,7 +188,9 @@ static void on_grant(hf__rounds *r)
 {
     if (r->taken == 1)
         choose_patience(r);
-    if (r->taken < r->count) {
+    if (r->taken < r->count && r->round == 0) {
+        ask_at_once(r);
+    } else if (r->taken < r->count) {
         acquire_next(r, least(r->patience_ms, hf__ms_until(r->patience_end_us, hf__now_us())));
     } else if (has_lost_a_member(r)) {
         r->status = hf__fail(&r->err, HF_BUSY, "a member's lease ended while the other members were being acquired");
@@ -177,7 +211,10 @@ void hf__rounds_begin(hf__rounds *rounds)
 {
     rounds->bounds.has_waited = &rounds->has_waited;
     rounds->batch_max = HF__WINDOW_ROOM;
-    begin_round(rounds);
+    if (may_ask_at_once(rounds))
+        ask_at_once(rounds);
+    else
+        begin_round(rounds);
 }
 
 /* A batch fails with its lowest member that has failed, but a refusal hides no other failure. */

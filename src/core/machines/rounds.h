@@ -7,6 +7,8 @@
  * timeout in all, which one slow reply could cost it too. So callers cannot deadlock, and a stuck member keeps no other
  * one held.
  *
+ * Before the first round, a store with HF_CAP_SETS is asked for all members at once, and grants them if all are free.
+ *
  * Members that are only tried are asked for in batches, so that a large set needs few round trips.
  */
 #ifndef HF_CORE_ROUNDS_H
@@ -38,7 +40,7 @@ typedef struct hf__rounds {
     int                  status;
     hf_error             err;
 
-    unsigned round; /* from 1 */
+    unsigned round; /* from 1; 0 while all members are asked for at once */
     size_t   first; /* the index of the member with which the round has begun */
     size_t   taken; /* the number of members in `held` */
     size_t   batch_max;

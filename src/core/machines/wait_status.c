@@ -3,10 +3,12 @@
 #include "core/machines/wait_status.h"
 
 #include <inttypes.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/error.h"
+#include "base/request.h"
 #include "base/name.h"
 #include "base/time/clock.h"
 #include "core/client/acquire_state.h"
@@ -30,12 +32,44 @@ int hf__fail_busy(const hf_lock *lock, const hf_holder *holder, int64_t place, h
     return HF_BUSY;
 }
 
+<<<<<<< HEAD
 void hf__note_period_end(hf_error *err)
 {
     size_t len = strlen(err->text);
 
     snprintf(err->text + len, sizeof err->text - len,
              "; this call's period has ended; to wait longer, give the call a wait of its own");
+=======
+static bool awaits_replicas(const hf__acquire *a)
+{
+    return (a->failures > 0 && a->unconfirmed) ||
+           (a->phase == HF__PHASE_ATTEMPT && hf__request_is_unconfirmed(&a->request));
+}
+
+bool hf__store_awaits_replicas(const hf_client *client)
+{
+    for (const hf__window_entry *entry = client->window.admitted[HF__WINDOW_ATTEMPT]; entry != NULL; entry = entry->next)
+        if (awaits_replicas((const hf__acquire *)((const char *)entry - offsetof(hf__acquire, entry))))
+            return true;
+    return false;
+}
+
+int hf__fail_unconfirmed(const hf_client *client, hf_error *err)
+{
+    return hf__fail(err, HF_ENOQUORUM,
+                    "the store %.200s answers, but is waiting for its replicas to confirm grants; check the replicas",
+                    client->url);
+}
+
+void hf__count_delayed_acquires(const hf_client *client, hf_snapshot *stats)
+{
+    for (const hf__acquire *a = client->acquires; a != NULL; a = a->client_next) {
+        if (awaits_replicas(a))
+            stats->unconfirmed++;
+        else if (a->failures > 0)
+            stats->unanswered++;
+    }
+>>>>>>> ff26b838 (core: take, renew and release a set in one request each)
 }
 
 /* A refusal counts until the request after it has had half of its time. */
@@ -60,9 +94,11 @@ static int describe_wait(const hf__acquire *a, hf_error *err)
         *err = a->err;
         return a->status;
     }
-    if (store_is_silent(a, hf__now_us()))
-        return hf__fail(err, HF_EUNREACHABLE, "the store %s has not answered yet", client->url);
-    return a->status == HF_BUSY ? hf__fail_busy(a->lock, &a->holder, a->place, err) : HF_OK;
+    if (!store_is_silent(a, hf__now_us()))
+        return a->status == HF_BUSY ? hf__fail_busy(a->lock, &a->holder, a->place, err) : HF_OK;
+    if (awaits_replicas(a) || hf__store_awaits_replicas(client))
+        return hf__fail_unconfirmed(client, err);
+    return hf__fail(err, HF_EUNREACHABLE, "the store %s has not answered yet", client->url);
 }
 
 int hf__acquire_wait_status(hf_lock *lock, hf_error *err)

@@ -45,6 +45,7 @@ void hf__snapshot_merge(hf_snapshot *sum, const hf_snapshot *more)
     sum->news += more->news;
     sum->server_errors += more->server_errors;
     sum->unanswered += more->unanswered;
+    sum->unconfirmed += more->unconfirmed;
     sum->unrecorded += more->unrecorded;
     merge_histogram(&sum->waited, &more->waited);
     merge_histogram(&sum->held, &more->held);

@@ -191,7 +191,7 @@ static int next_claim(hf__acquire *a, int64_t now_us)
 
     job->probe.is_answered = false;
     hf__claim_drop(a);
-    hf__claim_count_failures(a, 0);
+    a->failures = 0;
     if (now_us >= a->budget_us)
         return hf__claim_out_of_time(a, now_us);
     if (!is_probing(a))

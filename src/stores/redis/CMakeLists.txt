@@ -13,7 +13,8 @@ target_sources(holdfast_objects PRIVATE pubsub/listener.c pubsub/listener_io.c p
 target_sources(holdfast_objects PRIVATE sentinel/sentinel.c sentinel/vote.c)
 target_sources(holdfast_objects PRIVATE routing/cluster.c routing/node.c routing/routed_command.c routing/single.c
                                         routing/slots.c routing/topology_refresh.c)
-target_sources(holdfast_objects PRIVATE locks/attempt.c locks/confirm.c locks/detach.c locks/fair_entries.c
+target_sources(holdfast_objects PRIVATE locks/attempt.c locks/confirm.c locks/confirmed_renewal.c locks/detach.c
+                                        locks/fair_entries.c locks/set.c
                                         locks/operation.c locks/raise_fence.c locks/release.c locks/renew.c
                                         locks/renew_command.c locks/restart.c locks/wait_batch.c)
 target_sources(holdfast_objects PRIVATE admin/admin.c admin/break.c admin/check.c admin/check_cluster.c
@@ -46,9 +47,9 @@ endif()
 
 # The Lua scripts are compiled in: hf__script_<name> is lua/<name>.lua with its includes expanded.
 set(scripts
-    attempt_mutex attempt_fair attempt_rw attempt_permits attempt_plain attempt_once
-    release_mutex release_rw release_permits release_plain release_once undo_mutex undo_rw undo_plain
-    renew_mutex renew_rw renew_permits renew_plain detach
+    attempt_mutex attempt_fair attempt_rw attempt_permits attempt_plain attempt_once attempt_set
+    release_mutex release_rw release_permits release_plain release_once release_set
+    undo_mutex undo_rw undo_plain renew_mutex renew_rw renew_permits renew_plain detach
     fair_entries fair_places raise_fence list list_marks scan_locks break check)
 file(GLOB lua CONFIGURE_DEPENDS lua/*.lua)
 list(JOIN scripts "," scripts_joined)

@@ -30,6 +30,19 @@ static void run_admin(hf_store *base, hf_request *request)
     hf__redis_complete(request, store->run_admin(store->redis.router, request), NULL);
 }
 
+static void begin_renewal(hf__redis *store, hf_request *request)
+{
+    request->claim = NULL;
+    if (request->count == 0 || !hf__confirm_applies(store, request)) {
+        hf__redis_renew(store, request, NULL);
+    } else if (request->count > 1) {
+        hf__redis_renew_confirmed(store, request);
+    } else {
+        request->claim = request->renewals[0].claim;
+        hf__redis_detach(store, request);
+    }
+}
+
 static void redis_begin(hf_store *base, hf_request *request)
 {
     hf__redis *store = (hf__redis *)base;
@@ -43,11 +56,7 @@ static void redis_begin(hf_store *base, hf_request *request)
         hf__redis_release(store, request);
         break;
     case HF_VERB_RENEW:
-        request->claim = hf__confirm_applies(store, request) ? request->renewals[0].claim : NULL;
-        if (request->claim != NULL)
-            hf__redis_detach(store, request);
-        else
-            hf__redis_renew(store, request, NULL);
+        begin_renewal(store, request);
         break;
     case HF_VERB_DETACH:
     case HF_VERB_ATTACH:
@@ -65,6 +74,11 @@ static void redis_begin(hf_store *base, hf_request *request)
             hf__fail(&request->err, HF_EUNSUPPORTED, "a Redis store does not support operation %d", request->verb);
         hf__redis_complete(request, request->status, NULL);
     }
+}
+
+static void redis_begin_all(hf_store *base, hf_request *const requests[], size_t count)
+{
+    hf__redis_begin_all((hf__redis *)base, requests, count);
 }
 
 static void redis_drive(hf_store *base, hf_request *request)
@@ -132,6 +146,18 @@ static int open_router(hf__redis_store *store, int64_t deadline_us, hf_error *er
                            deadline_us, err);
 }
 
+/* A proxy before several shards may run a script on the shard of its first key, and so write the other locks of a set
+ * where nobody looks for them. So the server must have shown that it is one whole server. */
+static bool takes_sets(hf__redis_store *store)
+{
+    hf__server_info server;
+
+    if (store->redis.config.cluster || store->redis.config.layout == HF__LAYOUT_PLAIN)
+        return false;
+    hf__multiplexer_server_info(store->single.node.mux, &server);
+    return server.is_standalone && server.has_taken_name && server.replicas.is_known;
+}
+
 int hf__redis_start(hf__redis_store *store, int64_t deadline_us, hf_error *err)
 {
     hf__redis *redis = &store->redis;
@@ -143,6 +169,8 @@ int hf__redis_start(hf__redis_store *store, int64_t deadline_us, hf_error *err)
     if (!hf__client_info_init(&redis->client_info, redis->base.env))
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a client");
     status = open_router(store, deadline_us, err);
+    if (status == HF_OK && !takes_sets(store))
+        redis->base.caps &= ~(unsigned)HF_CAP_SETS;
     if (status == HF_OK)
         hf__fair_entries_open(&redis->fair_entries, redis);
     else
@@ -203,10 +231,10 @@ static void redis_close(hf_store *base)
 
 #define REDIS_OPS(name)                                                                                                \
     {                                                                                                                  \
-        .abi = HF_STORE_ABI, .scheme = name, .size = sizeof(hf__redis_store), .caps = CAPS | HF_CAP_SHARED_INPUT,      \
+        .abi = HF_STORE_ABI, .scheme = name, .size = sizeof(hf__redis_store), .caps = CAPS | HF_CAP_SHARED_INPUT | HF_CAP_SETS,\
         .open = redis_open, .close = redis_close, .begin = redis_begin, .drive = redis_drive, .watch = redis_watch,    \
         .unwatch = redis_unwatch, .doze = redis_doze, .rouse = redis_wake, .clock_us = redis_clock_us,                 \
-        .share_input = redis_share_input, .read_input = redis_read_input                                               \
+        .share_input = redis_share_input, .read_input = redis_read_input, .begin_all = redis_begin_all                                            \
     }
 
 const hf_store_ops hf__redis_ops = REDIS_OPS("redis");

@@ -35,6 +35,7 @@ export interface Reply {
 /** The reply to stats. The first three are gauges, and the others count since the agent's start. */
 export interface Stats extends Reply {
   unanswered: number;
+  unconfirmed: number;
   undelivered: number;
   linger: number;
   renewed: number;

@@ -52,8 +52,8 @@ export class AgentMonitor implements AgentEvents {
   async refresh(): Promise<AgentGauges> {
     if (this.#agent) this.#question ??= comesInTime(this.#agent.askForStats());
     const isSilent = (await this.#question) === false;
-    const { unanswered = 0, undelivered = 0, linger = 0 } = this.#last ?? {};
-    return { unanswered, undelivered, linger, down: Number(this.#hasDied || isSilent) };
+    const { unanswered = 0, unconfirmed = 0, undelivered = 0, linger = 0 } = this.#last ?? {};
+    return { unanswered, unconfirmed, undelivered, linger, down: Number(this.#hasDied || isSilent) };
   }
 
   close(): void {

@@ -41,6 +41,7 @@ function ofAgents({ counts }: Figures, agents: AgentGauges[]): MetricFamily[] {
   const requests = by('operation', { attempt: counts.attempts, release: counts.releases, renew: counts.renewals });
   return [
     gauge('unanswered_acquires', 'Acquires in progress whose last request got no reply.', sum('unanswered')),
+    gauge('unconfirmed_acquires', 'Acquires in progress that wait for replicas.', sum('unconfirmed')),
     gauge('undelivered_releases', 'Releases that have not reached the store yet.', sum('undelivered')),
     gauge('linger_seconds', 'Time for which a minimum hold still needs this client.', one(linger)),
     counter('renewed', 'Leases renewed.', one(counts.renewed)),

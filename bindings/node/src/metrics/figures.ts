@@ -37,6 +37,7 @@ export interface PrefixWaits {
 
 export interface AgentGauges {
   unanswered: number;
+  unconfirmed: number;
   undelivered: number;
   /** In milliseconds. */
   linger: number;

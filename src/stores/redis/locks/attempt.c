@@ -3,6 +3,8 @@
  * The attempt operation. One script per lock kind decides, using the server's clock. This file writes the scripts'
  * arguments and parses their replies. The head of lua/attempt_mutex.lua describes the replies.
  */
+#include "stores/redis/locks/attempt.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -25,8 +27,6 @@
 #define SERVER_TIME_US INT64_C(100000000000) /* a larger fence is the time of its grant */
 
 #define LISTEN_NO_PUBLISH 4 /* flag in the reply: no script can notify this waiter */
-
-enum { RESULT_REFUSED, RESULT_GRANTED, RESULT_CONFLICT, RESULT_LATE, RESULT_TOMBSTONE, RESULT_MARKED };
 
 /* The fields of a refusal. */
 enum {
@@ -227,9 +227,7 @@ static void parse_marked(hf__operation *op, const redisReply *reply)
         hf__fair_entries_remove(&op->store->fair_entries, &request->claim->id);
 }
 
-/* The core forgets a refused claim that left nothing in the store. But an earlier copy of a repeated attempt may
- * still arrive and be granted. Reporting a failure makes the core release the claim. */
-static void fail_if_repeated(hf__operation *op)
+void hf__attempt_fail_if_repeated(hf__operation *op)
 {
     hf_request *request = op->request;
     bool        is_forgotten =
@@ -243,48 +241,62 @@ static void fail_if_repeated(hf__operation *op)
                                hf__multiplexer_address(op->routed.node->mux, address, sizeof address));
 }
 
-static void on_reply(hf__operation *op, const redisReply *reply)
+enum hf__attempt_result hf__attempt_result(const redisReply *reply)
 {
-    hf_request *request = op->request;
-    int64_t     result =
-        reply->type == REDIS_REPLY_ARRAY && reply->elements > 0 ? hf__reply_number(reply->element[0], -1) : -1;
+    return reply->type == REDIS_REPLY_ARRAY && reply->elements > 0
+               ? hf__reply_number(reply->element[0], HF__RESULT_INVALID)
+               : HF__RESULT_INVALID;
+}
 
-    memset(&request->verdict, 0, sizeof request->verdict);
-    if (reply->type == REDIS_REPLY_STRING && hf__reply_number(reply, INT64_MIN) != INT64_MIN) {
-        parse_grant(op, request->claim->lease_ms, reply);
-    } else if (result == RESULT_GRANTED && reply->elements >= 3) {
-        parse_grant(op, hf__reply_number(reply->element[1], 0), reply->element[2]);
-        request->tries = reply->elements > 3 ? hf__reply_number(reply->element[3], 0) : 0;
-    } else if (result == RESULT_MARKED && reply->elements >= 4 && request->claim->once != NULL) {
-        parse_marked(op, reply);
-    } else if (result == RESULT_REFUSED) {
-        parse_refusal(op, reply);
-    } else if (result == RESULT_CONFLICT && reply->elements >= 3 && reply->element[1]->type == REDIS_REPLY_STRING) {
-        parse_conflict(op, reply->element[1]->str, reply->element[2]);
-    } else if (result == RESULT_LATE && reply->elements >= 2) {
+void hf__attempt_parse_failure(hf__operation *op, const redisReply *reply)
+{
+    hf_request             *request = op->request;
+    enum hf__attempt_result result = hf__attempt_result(reply);
+
+    if (result == HF__RESULT_LATE && reply->elements >= 2) {
         hf__multiplexer_update_clock(op->routed.node->mux, hf__reply_number(reply->element[1], 0), op->sent_us);
         request->late = true;
         request->status =
             hf__fail(&request->err, HF_EUNREACHABLE,
                      "the attempt came too late by the server's clock (the network was slow, or the clock was set)");
-    } else if (result == RESULT_TOMBSTONE && request->place_until_us != 0) {
+    } else if (result == HF__RESULT_TOMBSTONE && request->place_until_us != 0) {
         request->status = hf__fail(&request->err, HF_CANCELLED, "the claim was broken while it waited");
-    } else if (result == RESULT_TOMBSTONE) {
+    } else if (result == HF__RESULT_TOMBSTONE) {
         request->status = hf__fail(&request->err, HF_EUNREACHABLE, "the claim was released");
     } else {
         request->status = hf__reply_unexpected(op->routed.node->mux, &request->err);
     }
-    fail_if_repeated(op);
+}
+
+static void on_reply(hf__operation *op, const redisReply *reply)
+{
+    hf_request             *request = op->request;
+    enum hf__attempt_result result = hf__attempt_result(reply);
+
+    memset(&request->verdict, 0, sizeof request->verdict);
+    if (reply->type == REDIS_REPLY_STRING && hf__reply_number(reply, INT64_MIN) != INT64_MIN) {
+        parse_grant(op, request->claim->lease_ms, reply);
+    } else if (result == HF__RESULT_GRANTED && reply->elements >= 3) {
+        parse_grant(op, hf__reply_number(reply->element[1], 0), reply->element[2]);
+        request->tries = reply->elements > 3 ? hf__reply_number(reply->element[3], 0) : 0;
+    } else if (result == HF__RESULT_MARKED && reply->elements >= 4 && request->claim->once != NULL) {
+        parse_marked(op, reply);
+    } else if (result == HF__RESULT_REFUSED) {
+        parse_refusal(op, reply);
+    } else if (result == HF__RESULT_CONFLICT && reply->elements >= 3 && reply->element[1]->type == REDIS_REPLY_STRING) {
+        parse_conflict(op, reply->element[1]->str, reply->element[2]);
+    } else {
+        hf__attempt_parse_failure(op, reply);
+    }
+    hf__attempt_fail_if_repeated(op);
 }
 
 /* ARGV[4]: whether a refused claim joins the waiters. */
 enum queue_mode { QUEUE_NO, QUEUE_JOIN, QUEUE_YIELD, QUEUE_STAY };
 
-/* Returns the note to store with the claim. It is "" if the client info says the same for long enough. */
-static const char *own_note(const hf__operation *op)
+const char *hf__attempt_note(const hf__redis *store, const hf_claim *claim)
 {
-    const hf_claim *claim = op->request->claim;
-    const char     *client_note = op->store->base.env->note;
+    const char *client_note = store->base.env->note;
 
     if (claim->note == NULL ||
         (client_note != NULL && strcmp(claim->note, client_note) == 0 && hf__client_info_outlasts(claim->lease_ms)))
@@ -292,8 +304,8 @@ static const char *own_note(const hf__operation *op)
     return claim->note;
 }
 
-/* Appends ARGV[3]; see lua/part_deadline.lua. */
-static void add_deadline(hf__operation *op)
+/* See lua/part_deadline.lua. */
+void hf__attempt_add_deadline(hf__operation *op)
 {
     char text[24];
 
@@ -309,8 +321,16 @@ static void add_deadline(hf__operation *op)
 static void add_common_args(hf__operation *op, enum queue_mode queue_mode)
 {
     hf__resp_number(&op->text, op->request->claim->lease_ms);
-    add_deadline(op);
+    hf__attempt_add_deadline(op);
     hf__resp_number(&op->text, queue_mode);
+}
+
+void hf__attempt_add_fence_keep(hf__operation *op)
+{
+    if (op->store->config.forgets_fences)
+        hf__resp_text(&op->text, "");
+    else
+        hf__resp_number(&op->text, hf__redis_keep_ms(op->store));
 }
 
 /* Appends ARGV[5] and ARGV[6]. In a cluster the note holds the whole client info. */
@@ -318,14 +338,11 @@ static void add_keep_and_note(hf__operation *op)
 {
     static const char prefix[] = {HF__NOTE_CLIENT_INFO, '\0'};
 
-    if (op->store->config.forgets_fences)
-        hf__resp_text(&op->text, "");
-    else
-        hf__resp_number(&op->text, hf__redis_keep_ms(op->store));
+    hf__attempt_add_fence_keep(op);
     if (op->store->config.cluster)
         hf__client_info_write(&op->store->client_info, &op->text, prefix, op->request->claim->note);
     else
-        hf__resp_text(&op->text, own_note(op));
+        hf__resp_text(&op->text, hf__attempt_note(op->store, op->request->claim));
 }
 
 static enum queue_mode queue_mode_of(const hf__operation *op)
@@ -380,7 +397,7 @@ static void add_once_args(hf__operation *op, const hf__script *script)
 /* Whether ARGV[5] and ARGV[6] of a mutex's attempt can be left out. */
 static bool has_defaults(const hf__operation *op)
 {
-    return op->request->claim->once == NULL && op->store->config.forgets_fences && own_note(op)[0] == '\0';
+    return op->request->claim->once == NULL && op->store->config.forgets_fences && hf__attempt_note(op->store, op->request->claim)[0] == '\0';
 }
 
 static void compose_mutex(hf__operation *op)

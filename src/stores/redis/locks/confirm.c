@@ -8,6 +8,7 @@
 #include <sys/param.h>
 
 #include "base/error.h"
+#include "base/request.h"
 #include "base/time/clock.h"
 #include "stores/redis/locks/wait_batch.h"
 
@@ -36,7 +37,7 @@ bool hf__confirm_applies(const hf__redis *store, const hf_request *request)
     if (store->config.replicas == 0)
         return false;
     if (request->verb == HF_VERB_RENEW) /* the caller of hf_renew() drives its request, and the renewer does not */
-        return request->driven && request->count == 1 && request->renewals[0].lease_ms > 0 &&
+        return (request->driven || request->claim != NULL) && request->renewals[0].lease_ms > 0 &&
                (store->config.replicas > 0 || atomic_load(&store->has_met_replicas));
     return request->verb == HF_VERB_ATTEMPT || request->verb == HF_VERB_DETACH || request->complete;
 }
@@ -58,6 +59,7 @@ static void finish(hf__confirm *confirm)
     hf__operation *op = confirm->op;
     void (*complete)(hf__operation * op) = confirm->complete;
 
+    hf__request_set_unconfirmed(op->request, op->request->status == HF_ENOQUORUM);
     confirm_free(confirm);
     complete(op);
 }
@@ -240,6 +242,7 @@ bool hf__confirm_on_reply(hf__confirm *confirm)
                                                 request->verdict.answer == HF_MARKED || request->verdict.found);
 
     confirm->generation = hf__multiplexer_generation(confirm->member.lane->mux);
+    hf__request_set_unconfirmed(confirm->op->request, written);
     if (!written)
         confirm->op = NULL;
     count_reply(confirm);

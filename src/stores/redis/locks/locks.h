@@ -23,14 +23,19 @@ typedef struct hf__redis {
     hf__client_info  client_info;
     size_t           prefix_len;       /* length of config.prefix */
     atomic_bool      has_met_replicas; /* a master has had some, or may have */
+    atomic_bool      refuses_sets;     /* the server has refused the script of a set */
 } hf__redis;
 
 /* These implement begin(). */
 void hf__redis_attempt(hf__redis *store, hf_request *request);
 void hf__redis_release(hf__redis *store, hf_request *request);
-void hf__redis_detach(hf__redis *store, hf_request *request); /* also attaches, and renews with confirmation */
+void hf__redis_detach(hf__redis *store, hf_request *request); /* also attaches, and renews request->claim */
+void hf__redis_renew_confirmed(hf__redis *store, hf_request *request);
 
-/* So does this. Redlock passes the time until which a late reply is useful (connection/command.h); others NULL. */
+/* Implements begin_all(). */
+void hf__redis_begin_all(hf__redis *store, hf_request *const requests[], size_t count);
+
+/* This implements begin() too. Redlock passes the time until which a late reply is useful (connection/command.h); others NULL. */
 void hf__redis_renew(hf__redis *store, hf_request *request, const atomic_int_least64_t *useful_until_us);
 
 /* Implements drive() for hf__redis_renew(). */

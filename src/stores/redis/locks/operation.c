@@ -137,6 +137,8 @@ static void operation_done(hf__command *command, redisReply *reply, const hf_err
         request->status = err->status;
     } else if (reply->type == REDIS_REPLY_ERROR) {
         request->status = op->routed.router->ops->error(mux_of(op), reply, &request->err);
+        if (request->status == HF_EREFUSED && op->on_refusal != NULL)
+            op->on_refusal(op);
     } else {
         request->status = HF_OK;
         op->on_reply(op, reply);

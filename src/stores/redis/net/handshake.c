@@ -99,6 +99,7 @@ static int parse_server(hf__server_info *info, const hf__redis_config *config, c
     if (mode[0] == '\0')
         hf__info_text(reply->str, "server_mode", mode, sizeof mode); /* Valkey */
     is_sentinel = strcmp(mode, "sentinel") == 0;
+    info->is_standalone = strcmp(mode, "standalone") == 0;
     if (config->is_sentinel && !is_sentinel && mode[0] != '\0')
         return hf__fail(err, HF_EREFUSED, "%s is not a Sentinel but a Redis server (mode: %s)", address, mode);
     if (!config->is_sentinel && is_sentinel)
@@ -269,6 +270,8 @@ int hf__handshake_on_reply(hf__handshake *handshake, const hf__redis_config *con
         return classify_error(handshake, config, step, reply, address, err);
     if ((step == AUTH || step == SELECT) && (reply->type != REDIS_REPLY_STATUS || strcmp(reply->str, "OK") != 0))
         return hf__fail(err, HF_EREFUSED, "%s does not answer like a Redis server", address);
+    if (step == SETNAME)
+        handshake->info->has_taken_name = true;
     if (step == TIME)
         parse_time(handshake, reply);
     return reply->type == REDIS_REPLY_STRING ? parse_info(handshake->info, config, step, reply, address, err) : HF_OK;

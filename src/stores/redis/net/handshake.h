@@ -22,6 +22,8 @@ typedef struct hf__server_info {
     char    run_id[48];
     char    version[32]; /* redis_version */
     char    valkey[32];  /* valkey_version: empty on Redis */
+    bool    is_standalone;  /* neither a Sentinel nor a node of a cluster */
+    bool    has_taken_name; /* CLIENT SETNAME has succeeded */
     bool    replica;
     char    eviction[32];    /* the maxmemory-policy, if the server may evict our keys */
     bool    hides_eviction;  /* the server has not said whether it may */

@@ -32,6 +32,6 @@ extern const hf__script hf__script_attempt_once, hf__script_release_once, hf__sc
 extern const hf__script hf__script_fair_entries;
 extern const hf__script hf__script_fair_places;
 extern const hf__script hf__script_list, hf__script_scan_locks, hf__script_break, hf__script_check,
-    hf__script_raise_fence;
+    hf__script_raise_fence, hf__script_attempt_set, hf__script_release_set;
 
 #endif

@@ -133,17 +133,32 @@ static void trace_done(hf_request *request)
     request->done(request);
 }
 
-static void trace_begin(hf_store *store, hf_request *request)
+static void follow(trace_store *trace, hf_request *request)
 {
-    trace_store *trace = (trace_store *)store;
-    trace_call  *call = malloc(sizeof *call);
+    trace_call *call = malloc(sizeof *call);
 
     if (call != NULL) { /* if out of memory, the request runs untraced */
         *call = (trace_call){trace, request->done, request->owner, hf__now_us()};
         request->owner = call;
         request->done = trace_done;
     }
+}
+
+static void trace_begin(hf_store *store, hf_request *request)
+{
+    trace_store *trace = (trace_store *)store;
+
+    follow(trace, request);
     trace->inner->ops->begin(trace->inner, request);
+}
+
+static void trace_begin_all(hf_store *store, hf_request *const requests[], size_t count)
+{
+    trace_store *trace = (trace_store *)store;
+
+    for (size_t i = 0; i < count; i++)
+        follow(trace, requests[i]);
+    trace->inner->ops->begin_all(trace->inner, requests, count);
 }
 
 static void trace_drive(hf_store *store, hf_request *request)
@@ -208,6 +223,7 @@ int hf__trace_wrap(hf_store **store, hf_error *err)
     trace->ops.open = NULL;
     trace->ops.where = NULL;
     trace->ops.begin = trace_begin;
+    trace->ops.begin_all = trace_begin_all;
     trace->ops.close = trace_close;
     trace->ops.clock_us = trace_clock_us;
     if (trace->ops.drive != NULL)

@@ -12,6 +12,7 @@ _HELP = {
     "held": "Grants held now.",
     "waiting": "Acquires in progress.",
     "unanswered_acquires": "Acquires in progress whose last request got no reply.",
+    "unconfirmed_acquires": "Acquires in progress that wait for replicas.",
     "undelivered_releases": "Releases that have not reached the store yet.",
     "linger_seconds": "Time for which a minimum hold still needs this client.",
     "acquires": "Finished acquires.",

@@ -77,6 +77,8 @@ public final class Families {
                 .add(() -> agents.stream().filter(AgentWatch::isDown).count());
         gauge("unanswered_acquires", "Acquires in progress whose last request got no reply.")
                 .add(() -> ofAgents("unanswered").sum());
+        gauge("unconfirmed_acquires", "Acquires in progress that wait for replicas.")
+                .add(() -> ofAgents("unconfirmed").sum());
         gauge("undelivered_releases", "Releases that have not reached the store yet.")
                 .add(() -> ofAgents("undelivered").sum());
         gauge("linger_seconds", "Time for which a minimum hold still needs this client.")
