@@ -56,8 +56,9 @@ static void fill_request(renew_call *call)
 
         each->claim = each->held->claim;
         each->end_us = each->is_partner ? 0 : hf__held_grant_deadline(each->held, lease_ms, call->sent_us);
-        call->renewals[i] = (hf_renewal){
-            .claim = &each->claim, .lease_ms = lease_ms, .left_ms = hf__ms_until(each->held->deadline_us, call->sent_us)};
+        call->renewals[i] = (hf_renewal){.claim = &each->claim,
+                                         .lease_ms = lease_ms,
+                                         .left_ms = hf__ms_until(each->held->deadline_us, call->sent_us)};
         hf__held_grant_note_request(each->held, lease_ms, call->deadline_us);
     }
     call->client->stats.renewals++;
@@ -87,7 +88,9 @@ static int take_answers(renew_call *call)
         hf__held_grant_unref(each->held);
     }
     call->count = deferred;
-    return is_lost ? HF_LOST : is_unknown || (deferred > 0 && hf__now_us() >= call->deadline_us) ? HF_EUNREACHABLE : HF_OK;
+    return is_lost                                                             ? HF_LOST
+           : is_unknown || (deferred > 0 && hf__now_us() >= call->deadline_us) ? HF_EUNREACHABLE
+                                                                               : HF_OK;
 }
 
 /* Unlocks the mutex meanwhile. */

@@ -16,8 +16,8 @@
 
 #include "base/assert.h"
 #include "base/error.h"
-#include "base/request.h"
 #include "base/id.h"
+#include "base/request.h"
 #include "base/threads/thread.h"
 #include "base/time/clock.h"
 #include "core/client/client.h"

@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "base/error.h"
-#include "base/request.h"
 #include "base/name.h"
+#include "base/request.h"
 #include "base/time/clock.h"
 #include "core/client/acquire_state.h"
 #include "core/client/client.h"
@@ -48,7 +48,8 @@ static bool awaits_replicas(const hf__acquire *a)
 
 bool hf__store_awaits_replicas(const hf_client *client)
 {
-    for (const hf__window_entry *entry = client->window.admitted[HF__WINDOW_ATTEMPT]; entry != NULL; entry = entry->next)
+    for (const hf__window_entry *entry = client->window.admitted[HF__WINDOW_ATTEMPT]; entry != NULL;
+         entry = entry->next)
         if (awaits_replicas((const hf__acquire *)((const char *)entry - offsetof(hf__acquire, entry))))
             return true;
     return false;

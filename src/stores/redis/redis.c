@@ -231,10 +231,11 @@ static void redis_close(hf_store *base)
 
 #define REDIS_OPS(name)                                                                                                \
     {                                                                                                                  \
-        .abi = HF_STORE_ABI, .scheme = name, .size = sizeof(hf__redis_store), .caps = CAPS | HF_CAP_SHARED_INPUT | HF_CAP_SETS,\
-        .open = redis_open, .close = redis_close, .begin = redis_begin, .drive = redis_drive, .watch = redis_watch,    \
-        .unwatch = redis_unwatch, .doze = redis_doze, .rouse = redis_wake, .clock_us = redis_clock_us,                 \
-        .share_input = redis_share_input, .read_input = redis_read_input, .begin_all = redis_begin_all                                            \
+        .abi = HF_STORE_ABI, .scheme = name, .size = sizeof(hf__redis_store),                                          \
+        .caps = CAPS | HF_CAP_SHARED_INPUT | HF_CAP_SETS, .open = redis_open, .close = redis_close,                    \
+        .begin = redis_begin, .drive = redis_drive, .watch = redis_watch, .unwatch = redis_unwatch,                    \
+        .doze = redis_doze, .rouse = redis_wake, .clock_us = redis_clock_us, .share_input = redis_share_input,         \
+        .read_input = redis_read_input, .begin_all = redis_begin_all                                                   \
     }
 
 const hf_store_ops hf__redis_ops = REDIS_OPS("redis");

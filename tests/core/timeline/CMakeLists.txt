@@ -51,7 +51,7 @@ endfunction()
 timeline_mutant(
   counter-read-after-the-attempt liveness core/machines/claim_steps.c
   OLD "    a->seen = a->waiter.count;" NEW ""
-  OLD2 "    hf__claim_count_failures(a, 0);" NEW2 "    hf__claim_count_failures(a, 0), a->seen = a->waiter.count;")
+  OLD2 "    a->failures = 0;" NEW2 "    a->failures = 0, a->seen = a->waiter.count;")
 timeline_mutant(no-post-on-a-fresh-watch liveness stores/memory/memory.c
                 OLD "at_once = row == NULL || row->pending" NEW "at_once = false")
 timeline_mutant(unknown-resets-the-deadline deadline core/grants/held_grant.c

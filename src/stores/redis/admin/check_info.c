@@ -182,9 +182,10 @@ static void report_replicas(hf__check *check, const hf__census *census)
 static void report_tools(hf__check *check, const char *info)
 {
     if (strstr(info, ",port=0,") != NULL)
-        hf__report(check->findings, HF_NOTABLE, "replication",
-                   "a replica announces no port, so it may be a tool that copies the data: its confirmation protects no "
-                   "grant in a failover; let it copy from a replica");
+        hf__report(
+            check->findings, HF_NOTABLE, "replication",
+            "a replica announces no port, so it may be a tool that copies the data: its confirmation protects no "
+            "grant in a failover; let it copy from a replica");
 }
 
 static void report_replication(hf__check *check, const char *info)

@@ -147,9 +147,10 @@ void hf__multiplexer_expire(hf__multiplexer *mux)
     if (mux->conn == NULL || mux->opening)
         describe_no_connection(mux, &err);
     else if (awaits_replicas(mux))
-        hf__fail(&err, HF_EUNREACHABLE,
-                 "the Redis server %s is still waiting for its replicas to confirm earlier requests; check the replicas",
-                 mux->address);
+        hf__fail(
+            &err, HF_EUNREACHABLE,
+            "the Redis server %s is still waiting for its replicas to confirm earlier requests; check the replicas",
+            mux->address);
     hf__multiplexer_fail_commands(mux, list, &err);
 }
 

@@ -397,7 +397,8 @@ static void add_once_args(hf__operation *op, const hf__script *script)
 /* Whether ARGV[5] and ARGV[6] of a mutex's attempt can be left out. */
 static bool has_defaults(const hf__operation *op)
 {
-    return op->request->claim->once == NULL && op->store->config.forgets_fences && hf__attempt_note(op->store, op->request->claim)[0] == '\0';
+    return op->request->claim->once == NULL && op->store->config.forgets_fences &&
+           hf__attempt_note(op->store, op->request->claim)[0] == '\0';
 }
 
 static void compose_mutex(hf__operation *op)

@@ -42,8 +42,9 @@ struct hf__operation {
     uint8_t            recounts;        /* how often a script has asked for a confirmation */
     bool               is_undo;         /* as in hf__command */
     void (*compose)(hf__operation *op); /* builds `text` */
-    void (*on_refusal)(hf__operation *op); /* called if an error reply fails the request with HF_EREFUSED; may be NULL */
-    char storage[];                     /* initial space for the key and the command */
+    void (*on_refusal)(
+        hf__operation *op); /* called if an error reply fails the request with HF_EREFUSED; may be NULL */
+    char storage[];         /* initial space for the key and the command */
 };
 
 #endif

@@ -156,8 +156,8 @@ static void add_members(wait_batch *batch, const hf__command *commands)
 
 static hf__command *census_command(wait_batch *batch, const hf__server_info *server)
 {
-    const char *const *words = server->replicas.is_known ? HF__WORDS("INFO", "replication")
-                                                         : HF__WORDS("MEMORY", "STATS");
+    const char *const *words =
+        server->replicas.is_known ? HF__WORDS("INFO", "replication") : HF__WORDS("MEMORY", "STATS");
 
     batch->pending++;
     batch->census = (hf__command){.text = batch->census_text,

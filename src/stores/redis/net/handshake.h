@@ -20,8 +20,8 @@
 /* What the handshake learned about the server. Unknown fields are empty or 0. */
 typedef struct hf__server_info {
     char    run_id[48];
-    char    version[32]; /* redis_version */
-    char    valkey[32];  /* valkey_version: empty on Redis */
+    char    version[32];    /* redis_version */
+    char    valkey[32];     /* valkey_version: empty on Redis */
     bool    is_standalone;  /* neither a Sentinel nor a node of a cluster */
     bool    has_taken_name; /* CLIENT SETNAME has succeeded */
     bool    replica;

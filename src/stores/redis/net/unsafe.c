@@ -22,9 +22,10 @@ int hf__refuse_if_unsafe(const hf__server_info *info, const hf__redis_config *co
                         "maxmemory-policy noeviction, give the locks a server of their own" OR_ACCEPT,
                         address, info->eviction);
     if (info->hides_eviction)
-        return hf__fail(err, HF_EREFUSED,
-                        "the Redis server %.120s does not show its maxmemory-policy in INFO, so it may evict held locks "
-                        "and marks; give the user the right +info" OR_ACCEPT,
-                        address);
+        return hf__fail(
+            err, HF_EREFUSED,
+            "the Redis server %.120s does not show its maxmemory-policy in INFO, so it may evict held locks "
+            "and marks; give the user the right +info" OR_ACCEPT,
+            address);
     return HF_OK;
 }

@@ -14,3 +14,8 @@ hf_test_command(NAME faults-redis-switches-cluster COMMAND switches cluster --ki
 hf_test_command(NAME faults-redis-moves COMMAND moves --moves 2 --pause 200 --lease 6000 GUARDS redis/routing
                 TIMEOUT 120)
 hf_test_command(NAME faults-redis-survival COMMAND survival --rounds 1 --delay 2000 GUARDS redis/locks TIMEOUT 180)
+
+hf_test(NAME faults-redis-under-load-sentinel SOURCES under_load.c LIBS test_redis_fixture ARGS sentinel
+        GUARDS redis/locks TIMEOUT 240)
+hf_test_command(NAME faults-redis-under-load-cluster COMMAND test_faults-redis-under-load-sentinel cluster
+                GUARDS redis/locks TIMEOUT 240)

@@ -4,6 +4,7 @@ hf_test(NAME faults-redis-deaths SOURCES deaths.c LIBS test_redis_fixture TIMEOU
 hf_test(NAME faults-redis-fair SOURCES fair.c LIBS test_redis_fixture TIMEOUT 120)
 hf_test(NAME faults-redis-replicas SOURCES replicas.c LIBS test_redis_fixture TIMEOUT 120)
 hf_test(NAME faults-redis-reported-replicas SOURCES reported_replicas.c LIBS test_redis_fixture TIMEOUT 240)
+hf_test(NAME faults-redis-sets SOURCES sets.c LIBS test_redis_fixture TIMEOUT 120)
 hf_test(NAME faults-redis-restart SOURCES restart.c LIBS test_redis_fixture TIMEOUT 120)
 hf_test(NAME faults-redis-once-and-tokens SOURCES once_and_tokens.c LIBS test_redis_fixture)
 hf_test(NAME faults-redis-hand-over SOURCES hand_over.c LIBS test_redis_fixture TIMEOUT 120)

@@ -46,7 +46,7 @@ static void only_a_limit_with_an_evicting_policy_is_refused(void **state)
     must_need_acceptance(redis_url(server), "maxmemory-policy volatile-lru");
 }
 
-static void a_user_who_may_not_ask_is_not_refused(void **state)
+static void a_user_who_may_not_ask_is_refused(void **state)
 {
     char url[100];
 
@@ -54,7 +54,7 @@ static void a_user_who_may_not_ask_is_not_refused(void **state)
     set_memory(server, "1gb", "allkeys-lru");
     redis_do(server, "ACL SETUSER app on >pw ~* &* +@all -@dangerous");
     snprintf(url, sizeof url, "redis://app:pw@%s", redis_upstream(server));
-    must_lock_at(url);
+    must_need_acceptance(url, "+info");
 }
 
 static void a_holder_survives_a_change_of_the_policy(void **state)
@@ -120,11 +120,12 @@ static void the_servers_of_a_redlock_are_checked(void **state)
 static void imitate(const char *replication, const char *crdt)
 {
     static const char ping[] = "*1\r\n$4\r\nPING\r\n", echo[] = "*2\r\n$4\r\nECHO\r\n$%zu\r\n%s\r\n";
+    static const char memory[] = "# Memory\r\nmaxmemory:0\r\n";
     static char       text[400];
     int               len = snprintf(text, sizeof text, "%s%s%s", ping, ping, ping);
 
     len += snprintf(text + len, sizeof text - (size_t)len, echo, strlen(replication), replication);
-    len += snprintf(text + len, sizeof text - (size_t)len, "%s", ping);
+    len += snprintf(text + len, sizeof text - (size_t)len, echo, strlen(memory), memory);
     len += snprintf(text + len, sizeof text - (size_t)len, echo, strlen(crdt), crdt);
     proxy_clear(server_proxy);
     proxy_add(
@@ -148,7 +149,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         fixture_test(only_a_limit_with_an_evicting_policy_is_refused),
-        fixture_test(a_user_who_may_not_ask_is_not_refused),
+        fixture_test(a_user_who_may_not_ask_is_refused),
         fixture_test(a_holder_survives_a_change_of_the_policy),
         fixture_test(the_master_behind_sentinels_is_checked),
         fixture_test(each_master_of_a_cluster_is_checked),
