@@ -38,9 +38,9 @@ struct hf__command {
      * may lower. If its connection falls silent, it is also sent on the next one, and the first reply counts. */
     const atomic_int_least64_t *useful_until_us;
 
-    /* For a member of a batch (locks/wait_batch.h); otherwise NULL. Before the multiplexer sends such commands, it passes
-     * them all to this function, linked by `next` and under its mutex, and clears the function in each. It returns up to
-     * HF__BATCH_END_MAX commands that are to follow them, linked likewise, or NULL if out of memory. */
+    /* For a member of a batch (locks/wait_batch.h); otherwise NULL. Before the multiplexer sends such commands, it
+     * passes them all to this function, linked by `next` and under its mutex, and clears the function in each. It
+     * returns up to HF__BATCH_END_MAX commands that are to follow them, linked likewise, or NULL if out of memory. */
     hf__command *(*end_batch)(hf__command *members, const hf__server_info *server);
     void *batch_member;
 

@@ -35,7 +35,8 @@ void hf__redis_renew_confirmed(hf__redis *store, hf_request *request);
 /* Implements begin_all(). */
 void hf__redis_begin_all(hf__redis *store, hf_request *const requests[], size_t count);
 
-/* This implements begin() too. Redlock passes the time until which a late reply is useful (connection/command.h); others NULL. */
+/* Implements begin() too. Redlock passes the time until which a late reply is useful (connection/command.h), and others
+ * pass NULL. */
 void hf__redis_renew(hf__redis *store, hf_request *request, const atomic_int_least64_t *useful_until_us);
 
 /* Implements drive() for hf__redis_renew(). */
