@@ -473,7 +473,8 @@ HF_API int hf_cancel(hf_lock *lock);
  * a busy lock from a dead store. Any thread may call it. Sends no request.
  *
  * Returns HF_BUSY; the failure that the acquire is outlasting, which is HF_EUNREACHABLE also for a store that is merely
- * silent, and HF_ENOQUORUM for one that waits for its replicas; or HF_OK if no acquire is in progress, or if it has only just begun.
+ * silent, and HF_ENOQUORUM for one that waits for its replicas; or HF_OK if no acquire is in progress, or if it has
+ * only just begun.
  */
 HF_API int hf_wait_status(hf_lock *lock, hf_error *err);
 

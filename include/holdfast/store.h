@@ -133,9 +133,9 @@
  *  With HF_CAP_SETS, the members of a set can share one message.
  *
  *  36 begin_all() begins up to HF_SET_MAX requests on different names, which are either all attempts or all releases.
- *     None is driven, and the first has the earliest deadline. The attempts are the first of their claims, do not queue,
- *     and are for mutexes that are not fair and have no `once`. The store may refuse them all without a holder, and the
- *     core then asks for each name with begin().
+ *     None is driven, and the first has the earliest deadline. The attempts are the first of their claims, do not
+ *     queue, and are for mutexes that are not fair and have no `once`. The store may refuse them all without a holder,
+ *     and the core then asks for each name with begin().
  */
 
 #include <holdfast.h>

@@ -46,7 +46,8 @@ typedef struct hf__bundle {
 void hf__worker_send_bundle(hf__bundle *bundle);
 
 /* These begin a part of a larger operation. Its `next` runs on the worker's thread with no mutex held, and not in
- * hf_dispatch(). They return HF_OK, or HF_ECLOSED or HF_EEXHAUSTED: then `next` is not called. A part adds its first request to `bundle`, unless that is NULL. */
+ * hf_dispatch(). They return HF_OK, or HF_ECLOSED or HF_EEXHAUSTED: then `next` is not called. A part adds its first
+ * request to `bundle`, unless that is NULL. */
 int hf__worker_part_acquire(hf_lock *lock, int64_t wait_ms, bool by_handle, const struct hf__bounds *bounds,
                             hf__bundle *bundle, hf_done_fn *next, void *arg);
 int hf__worker_part_release(hf_lock *lock, int64_t bound_us, hf__bundle *bundle, hf_done_fn *next, void *arg);

@@ -32,14 +32,14 @@ int hf__fail_busy(const hf_lock *lock, const hf_holder *holder, int64_t place, h
     return HF_BUSY;
 }
 
-<<<<<<< HEAD
 void hf__note_period_end(hf_error *err)
 {
     size_t len = strlen(err->text);
 
     snprintf(err->text + len, sizeof err->text - len,
              "; this call's period has ended; to wait longer, give the call a wait of its own");
-=======
+}
+
 static bool awaits_replicas(const hf__acquire *a)
 {
     return (a->failures > 0 && a->unconfirmed) ||
@@ -70,7 +70,6 @@ void hf__count_delayed_acquires(const hf_client *client, hf_snapshot *stats)
         else if (a->failures > 0)
             stats->unanswered++;
     }
->>>>>>> ff26b838 (core: take, renew and release a set in one request each)
 }
 
 /* A refusal counts until the request after it has had half of its time. */
