@@ -25,7 +25,7 @@ import report
 from agents import Agent, Failed
 from places import DISTANCES, Place
 from report import Cell
-from table import FEATURES, LANGUAGES, STORES, Feature, Task
+from table import DATABASES, FEATURES, LANGUAGES, STORES, Feature, Task
 
 HERE = Path(__file__).resolve().parent
 CROWD_FACTOR = 4  # a round of the crowd is that much longer, since its callers take time to start and to end
@@ -161,7 +161,7 @@ class Run:
 
     def cells_at(self, near: Place, store: str, features: list[Feature]) -> Iterator[Cell]:
         for distance in self.options.distance:
-            with places.at_distance(near, distance, self.options.build) as place:
+            with places.at_distance(near, store, distance, self.options.build, self.options.folder) as place:
                 for language in self.options.language:
                     with self.opened(language, "caller", place) as driver:
                         for feature in (each for each in features if language in each.languages):
@@ -173,7 +173,7 @@ class Run:
         features = [feature for feature in options.features if store in feature.stores]
         server = (options.build, options.measured / "cli/holdfast", options.folder)
         if plain := [feature for feature in features if not feature.fill]:
-            with_database = store != "redis" or any(feature.task.rows for feature in plain)
+            with_database = store in DATABASES or any(feature.task.rows for feature in plain)
             with places.started(store, with_database, *server) as near:
                 yield from self.cells_at(near, store, plain)
         if fills := sorted({feature.fill for feature in features} - {0}):

@@ -2,6 +2,7 @@
 """The private servers of one store, with their tables, on loopback and behind proxies that delay and count."""
 
 import subprocess
+import time
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
@@ -9,7 +10,7 @@ from typing import NamedTuple
 from urllib.parse import urlsplit
 
 import servers
-from table import ROWS
+from table import REPLICATED, ROWS
 
 DISTANCES = ("loopback", "1ms")
 
@@ -56,8 +57,9 @@ def create_tables(url: str, holdfast: Path) -> None:
 @contextmanager
 def started(store: str, with_database: bool, build: Path, holdfast: Path, folder: Path) -> Iterator[Place]:
     """If the store is a database, it also has the data. Beside Redis, the data is in PostgreSQL."""
+    server = "redis" if store == REPLICATED else store
     with ExitStack() as stack:
-        url, database = stack.enter_context(servers.private(build, store, False, folder)), "-"
+        url, database = stack.enter_context(servers.private(build, server, False, folder)), "-"
         if with_database:
             database = (
                 stack.enter_context(servers.private(build, "postgresql", False, folder)) if store == "redis" else url
@@ -67,8 +69,26 @@ def started(store: str, with_database: bool, build: Path, holdfast: Path, folder
 
 
 @contextmanager
-def at_distance(near: Place, distance: str, build: Path) -> Iterator[Place]:
+def replica_of(url: str, distance: str, build: Path, folder: Path) -> Iterator[None]:
+    master = link = servers.Redis(url).port
     with ExitStack() as stack:
+        replica = servers.Redis(stack.enter_context(servers.private(build, "redis", False, folder)))
+        if distance == "1ms":
+            link = stack.enter_context(servers.delayed(f"{build}/bench/peers/peers_delay_proxy", master, 1000, True))
+        servers.query(master, b"CONFIG SET repl-diskless-sync-delay 0\r\n", b"\r\n")
+        servers.query(replica.port, f"REPLICAOF 127.0.0.1 {link}\r\n".encode(), b"\r\n")
+        give_up = time.monotonic() + 60
+        while ":1" not in servers.query(master, b"SET replicated 1\r\nWAIT 1 200\r\n", b":"):
+            if time.monotonic() > give_up:
+                raise SystemExit("the replica has not confirmed a write within a minute")
+        yield
+
+
+@contextmanager
+def at_distance(near: Place, store: str, distance: str, build: Path, folder: Path) -> Iterator[Place]:
+    with ExitStack() as stack:
+        if store == REPLICATED:
+            stack.enter_context(replica_of(near.store, distance, build, folder))
         urls, proxies = {near.store: near.store, near.database: near.database}, []
         for url in sorted(urls.keys() - {"-"}) if distance == "1ms" else ():
             port = urlsplit(url).port

@@ -5,15 +5,16 @@ from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
 from places import DISTANCES
-from table import FEATURES, LANGUAGES, STORES
+from table import FEATURES, LANGUAGES, REPLICATED, STORES
 
-NAMES = {"postgresql": "PostgreSQL", "mysql": "MySQL", "command": "the command"}
+NAMES = {REPLICATED: "Redis with a replica", "postgresql": "PostgreSQL", "mysql": "MySQL", "command": "the command"}
 SUMMARY = [
     "mutex", "hand-over", "set of 100", "once, 50 B", "once, 50 kB", "period", "transaction lock of 1",
     "transaction lock of 200", "guard of 1", "key, 50 B", "protected rows, 1,000", "list of 5,000 locks",
 ]  # fmt: skip
 SUMMARY_OF_PEERS = {
     "redis": ["mutex", "crowd of 64 callers", "hand-over", "set of 100"],
+    REPLICATED: ["mutex", "crowd of 64 callers", "set of 100"],
     "postgresql": ["mutex", "transaction lock of 1", "transaction lock of 200"],
 }
 

@@ -6,8 +6,10 @@ from typing import NamedTuple
 
 LANGUAGES = ("c", "command", "python", "java", "go", "node")
 LIBRARIES = tuple(language for language in LANGUAGES if language != "command")
-STORES = ("redis", "postgresql", "mysql")
-DATABASES = STORES[1:]
+REPLICATED = "redis-replica"  # a master with one replica, which is as far from it as the client is
+DATABASES = ("postgresql", "mysql")
+PLAIN_STORES = ("redis", *DATABASES)
+STORES = ("redis", REPLICATED, *DATABASES)
 ROWS = 1000  # in each of the two tables of accounts
 
 
@@ -31,7 +33,7 @@ class Feature(NamedTuple):
     task: Task
     peer: Callable[[Task, str, str], Peer | None] = lambda task, language, store: None
     languages: tuple[str, ...] = LANGUAGES
-    stores: tuple[str, ...] = STORES
+    stores: tuple[str, ...] = PLAIN_STORES
     fill: int = 0  # the store has that many held locks and marks, and a tenth as many jobs
 
 
@@ -44,8 +46,9 @@ def advisory_sql(store: str, count: int, variant: str = "") -> tuple[str, str]:
     return f"SELECT count(pg_advisory_lock{variant}(n)) {keys}", unlock
 
 
-def redis_peer(task: Task, language: str) -> Peer | None:
-    mutexes = {"python": "redis-py", "go": "redsync", "node": "node-redlock"}
+def redis_peer(task: Task, language: str, store: str) -> Peer | None:
+    """Only Redisson waits for a replica."""
+    mutexes = {} if store == REPLICATED else {"python": "redis-py", "go": "redsync", "node": "node-redlock"}
     library = "Redisson" if language == "java" else mutexes.get(language) if task.operation == "mutex" else None
     return (library, task._replace(operation=f"peer-{task.operation}")) if library else None
 
@@ -54,8 +57,8 @@ def lock_peer(task: Task, language: str, store: str) -> Peer | None:
     if language == "command":
         has_it = task.operation in ("mutex", "reader", "writer")
         return ("flock", task._replace(operation=f"peer-{task.operation}")) if has_it else None
-    if store == "redis":
-        return redis_peer(task, language)
+    if store not in DATABASES:
+        return redis_peer(task, language, store)
     if task.operation not in ("mutex", "set", *(("reader", "writer") if store == "postgresql" else ())):
         return None
     statements = advisory_sql(store, task.size, "_shared" if task.operation == "reader" else "")
@@ -63,7 +66,7 @@ def lock_peer(task: Task, language: str, store: str) -> Peer | None:
 
 
 def peer_on_redis(task: Task, language: str, store: str) -> Peer | None:
-    return redis_peer(task, language) if store == "redis" else None
+    return None if store in DATABASES else redis_peer(task, language, store)
 
 
 def transaction_lock_peer(task: Task, language: str, store: str) -> Peer:
@@ -102,14 +105,15 @@ NEW = "{cell}+"
 RESULTS = {"50 B": 50, "5 kB": 5000, "50 kB": 50_000}
 FEATURES = [
     # The crowd is first, since its many calls warm up the compilers of Java and Node.
-    Feature("crowd of 64 callers", Task("mutex", name=NEW, callers=64), peer_on_redis, LIBRARIES),
-    *(Feature(kind, Task(kind), lock_peer) for kind in ("mutex", "fair", "reader", "writer", "semaphore")),
-    Feature("hand-over", Task("mutex"), peer_on_redis, LIBRARIES),
-    *(Feature(f"set of {n}", Task("set", n), lock_peer, LIBRARIES) for n in (10, 100)),
+    Feature("crowd of 64 callers", Task("mutex", name=NEW, callers=64), peer_on_redis, LIBRARIES, STORES),
+    Feature("mutex", Task("mutex"), lock_peer, stores=STORES),
+    *(Feature(kind, Task(kind), lock_peer) for kind in ("fair", "reader", "writer", "semaphore")),
+    Feature("hand-over", Task("mutex"), peer_on_redis, LIBRARIES, STORES),
+    *(Feature(f"set of {n}", Task("set", n), lock_peer, LIBRARIES, STORES) for n in (10, 100)),
     *(Feature(f"re-entry, {n} deep", Task("reenter", n), peer_on_redis, ("c", "python", "java")) for n in (1, 10)),
-    *(Feature(f"once, {result}", Task("once", size, name=NEW)) for result, size in RESULTS.items()),
+    *(Feature(f"once, {result}", Task("once", size, name=NEW), stores=STORES) for result, size in RESULTS.items()),
     Feature("once, already done", Task("once", 50, yields=0)),
-    Feature("period", Task("period", name=NEW)),
+    Feature("period", Task("period", name=NEW), stores=STORES),
     Feature("period, already done", Task("period", yields=0)),
     *(
         Feature(f"transaction lock of {n}", update("lock-in", n), transaction_lock_peer, LIBRARIES, DATABASES)

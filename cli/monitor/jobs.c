@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/clock.h"
 #include "common/exposition.h"
 #include "common/log.h"
 #include "common/lost_output.h"
@@ -14,7 +15,7 @@ enum job_gauge { SUCCESS, DUE, OUTPUT_LOST, GAUGES };
 
 struct job_sample {
     char   *label, *host_label;
-    char   *mark; /* the name of the last success's */
+    char   *mark; /* the name of the last success's; empty if that is known to have lost no output */
     double  values[GAUGES];
     int64_t skew_ms;
 };
@@ -24,6 +25,13 @@ struct due_sample {
     bool    late;
     int64_t scheduled_ms;
 };
+
+/* During its period, a run that has lost output does not count as succeeded. */
+static bool has_kept_output(const hf_job *job)
+{
+    return job->state == HF_JOB_SUCCEEDED && clock_epoch_ms() < job->begun.end_ms &&
+           strcmp(job->begun.name, job->done.name) == 0;
+}
 
 static bool add_job(const hf_job *job, void *arg)
 {
@@ -36,7 +44,7 @@ static bool add_job(const hf_job *job, void *arg)
     struct job_sample sample = {
         .label = exposition_label(job->name, job->name_len),
         .host_label = exposition_label(job->skewed_host, strlen(job->skewed_host)),
-        .mark = strdup(job->done.name),
+        .mark = strdup(has_kept_output(job) ? "" : job->done.name),
         .values = {[SUCCESS] = (double)job->success.since_ms / 1000, [DUE] = (double)job->due_ms / 1000},
         .skew_ms = job->skew_ms,
     };

@@ -4,6 +4,7 @@
 // protocol.py describes what it does.
 
 import static java.lang.Integer.parseInt;
+import static java.nio.charset.StandardCharsets.UTF_8;
 
 import holdfast.Codec;
 import holdfast.Grant;
@@ -12,7 +13,9 @@ import holdfast.JdbcTransactions;
 import holdfast.Option;
 import holdfast.Store;
 import java.io.BufferedReader;
+import java.io.IOException;
 import java.io.InputStreamReader;
+import java.net.Socket;
 import java.net.URI;
 import java.sql.Connection;
 import java.sql.DriverManager;
@@ -31,9 +34,9 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.Lock;
+import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import org.redisson.Redisson;
-import org.redisson.api.RLock;
 import org.redisson.api.RedissonClient;
 import org.redisson.config.Config;
 import org.springframework.jdbc.datasource.SingleConnectionDataSource;
@@ -98,8 +101,27 @@ public class Driver {
         }
     }
 
+    // This is the faster of Redisson's two forms. It keeps all names in one key.
     static Lock multiLock(Call call) {
-        return redisson.getMultiLock(call.names().stream().map(redisson::getLock).toArray(RLock[]::new));
+        return redisson.getMultiLock(call.name, List.<Object>copyOf(call.names()));
+    }
+
+    // Redisson waits for a replica only if its configuration names that replica.
+    static Config redissonConfig(URI master) throws IOException {
+        var config = new Config();
+        try (var socket = new Socket(master.getHost(), master.getPort())) {
+            socket.getOutputStream().write("INFO replication\r\nQUIT\r\n".getBytes(UTF_8));
+            var replica = Pattern.compile(",port=(\\d+)")
+                    .matcher(new String(socket.getInputStream().readAllBytes(), UTF_8));
+            if (replica.find()) {
+                config.useMasterSlaveServers()
+                        .setMasterAddress(master.toString())
+                        .addSlaveAddress("redis://127.0.0.1:" + replica.group(1));
+            } else {
+                config.useSingleServer().setAddress(master.toString());
+            }
+        }
+        return config;
     }
 
     // Of Redisson's two semaphores, this one has leases, as Holdfast's does.
@@ -165,12 +187,10 @@ public class Driver {
         return db;
     }
 
-    static String open(String storeUrl, String databaseUrl) throws SQLException {
+    static String open(String storeUrl, String databaseUrl) throws IOException, SQLException {
         opened.push(store = Store.open(storeUrl));
         if (storeUrl.startsWith("redis:")) {
-            Config config = new Config();
-            config.useSingleServer().setAddress(storeUrl);
-            redisson = Redisson.create(config);
+            redisson = Redisson.create(redissonConfig(URI.create(storeUrl)));
             opened.push(() -> redisson.shutdown(0, 10, TimeUnit.SECONDS));
         }
         if (!databaseUrl.equals("-")) {

@@ -16,8 +16,10 @@ static void on_reply(hf__operation *op, const redisReply *reply)
     }
     request->verdict.found = left_ms > 0;
     request->verdict.lease_ms = left_ms < HF_LEASE_MAX_MS ? left_ms : HF_LEASE_MAX_MS;
-    if (request->verb == HF_VERB_RENEW)
-        request->renewals[0].answer = left_ms > 0 ? HF_RENEWAL_RENEWED : HF_RENEWAL_GONE;
+    if (request->verb != HF_VERB_RENEW)
+        return;
+    hf_renewal *renewal = request->renewals;
+    renewal->answer = left_ms == 0 ? HF_RENEWAL_GONE : renewal->lease_ms > 0 ? HF_RENEWAL_RENEWED : HF_RENEWAL_HELD;
 }
 
 static void compose(hf__operation *op)

@@ -184,7 +184,7 @@ static void the_documented_acl_is_sufficient(void **state)
 static bool is_optional(const char *command)
 {
     static const char *const optional[] = {"subscribe", "unsubscribe", "publish", "pubsub|numsub", "client|setname",
-                                           "hstrlen",   "info",        "ping",    "wait"};
+                                           "hstrlen",   "ping",    "wait"};
 
     for (size_t i = 0; i < sizeof(optional) / sizeof(optional[0]); i++)
         if (strcmp(optional[i], command) == 0)
