@@ -35,9 +35,11 @@ def test_a_late_sync_is_noted(redis, setting, value, topic):
     assert redis.run("doctor", "--production", "--accept", topic).code == 0
 
 
-def test_a_user_without_info_passes(redis):
+def test_a_user_without_info_must_accept_the_risk(redis):
     redis.server.command("ACL", "SETUSER", "app", "on", ">secret", "~*", "&*", "+@all", "-@dangerous")
     redis.use(redis.server.url(user="app:secret@"))
+    assert b"+info" in redis.run("doctor").err
+    redis.use(redis.server.url("?accept-unsafe=yes", user="app:secret@"))
     assert "not checked" in notes(redis)["INFO"]
 
 

@@ -111,7 +111,7 @@ class Brief:
 
 
 def attempt(conn, kind, owner, lease_ms=30000, note="a note"):
-    terms = [lease_ms, FAR_US, 1, DAY_MS, note]
+    terms = [lease_ms, f"{FAR_US}*", 1, DAY_MS, note]  # as if WAIT followed, so that the script needs no INFO
     if kind in ("mutex", "fair"):
         keys = [NAME, TOKEN, tombstone(owner), WAKE, QUEUE, SCORES, PERMITS, HOLDERS]
         return conn.run("attempt_" + kind, keys, [owner, *terms, 5000])
