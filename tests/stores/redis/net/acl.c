@@ -183,8 +183,8 @@ static void the_documented_acl_is_sufficient(void **state)
  * checks show less. */
 static bool is_optional(const char *command)
 {
-    static const char *const optional[] = {"subscribe", "unsubscribe", "publish", "pubsub|numsub", "client|setname",
-                                           "hstrlen",   "ping",    "wait"};
+    static const char *const optional[] = {"subscribe",      "unsubscribe", "publish", "pubsub|numsub",
+                                           "client|setname", "hstrlen",     "ping",    "wait"};
 
     for (size_t i = 0; i < sizeof(optional) / sizeof(optional[0]); i++)
         if (strcmp(optional[i], command) == 0)
