@@ -1,8 +1,8 @@
 -- SPDX-License-Identifier: MIT
 -- Grants several mutexes if all are free and none has a waiter (contract 36). Otherwise it changes nothing.
 --
--- KEYS     For each member: its lock, the claim's tombstone, its wake list and its fair queue. Then for each member: its
---          last fence and the notes of its holders.
+-- KEYS     For each member: its lock, the claim's tombstone, its wake list and its fair queue. Then for each member:
+--          its last fence and the notes of its holders.
 -- ARGV     1 TTL of the fences, as ARGV[5] of attempt_mutex.lua
 --          2 the number of members
 --          3 as in attempt_mutex.lua
@@ -11,6 +11,7 @@
 --          {0}                            refused
 --          {3, server time in us}         the request arrived after its deadline
 --          {4}                            an earlier copy was granted, and some members have been released or broken
+-- luacheck: read globals fence regrant
 local all_keys, all_args, redis = KEYS, ARGV, redis
 --#include part_deadline.lua
 local count = tonumber(all_args[2])

@@ -4,6 +4,7 @@
 -- no entry in the ACL log.
 --
 -- Sets `replication` to that section of INFO, or to '' if the script may not read it.
+-- luacheck: ignore 311/replication
 local replication
 do
   local can_tell, allowed = pcall(redis.acl_check_cmd, 'INFO')

@@ -4,6 +4,7 @@
 -- KEYS     For each claim, the first four of that script.
 -- ARGV     For each claim, the first three of that script. The third is '' if that script would leave it out.
 -- Returns  A list of that script's replies, or its first error.
+-- luacheck: ignore 241/KEYS 241/ARGV
 local all_keys, all_args = KEYS, ARGV
 local KEYS, ARGV = {}, {}
 
