@@ -13,6 +13,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assertions.fail;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
@@ -23,15 +24,19 @@ import holdfast.Store;
 import holdfast.ThreadLock;
 import java.sql.Connection;
 import java.sql.PreparedStatement;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CyclicBarrier;
 import java.util.concurrent.Future;
+import java.util.stream.Gatherers;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -107,6 +112,41 @@ class PlainLockTest extends Habits {
     void itsOwnEarlierUseIsNoRival() throws Exception {
         teller.atRepeatableRead(() -> underLock(this::balance) + underLock(this::add) + underLock(this::add));
         assertEquals(2, balance());
+    }
+
+    @ParameterizedTest
+    @CsvSource({"4200, 1", "33000, 100"})
+    @EnabledIfEnvironmentVariable(named = "SPRING_DATASOURCE_URL", matches = "jdbc:mariadb:.*")
+    void manyOtherLocksDoNotHideAHolderWithoutAGuard(int others, int size) {
+        var sets = IntStream.range(0, others).mapToObj(each -> id + each).gather(Gatherers.windowFixed(size)).toList();
+        Callable<?> rival = () -> {
+            underLock(this::add);
+            for (List<String> names : sets) store.lockAll(names).close();
+            return null;
+        };
+        assertCode("HF_RETRY", () -> teller.atRepeatableRead(() -> {
+            balance();
+            Support.inBackground(rival).get();
+            return underLock(this::add);
+        }));
+        assertEquals(1, balance());
+    }
+
+    @Test
+    @EnabledIfEnvironmentVariable(named = "SPRING_DATASOURCE_URL", matches = "jdbc:postgresql:.*")
+    void writesThatCannotBeCountedAreNotTakenForNone() {
+        assertCode("HF_ETRANSACTION", () -> teller.withoutLock(() -> {
+            jdbc.execute("SET LOCAL track_counts = off");
+            Grant grant = store.lock(id);
+            add();
+            grant.close();
+            return null;
+        }));
+        assertCode("HF_ETRANSACTION", () -> teller.withoutLock(() -> {
+            jdbc.execute("SET LOCAL track_counts = off");
+            return store.once(id, grant -> fail("the work has run"), Option.keep(Duration.ofHours(1)));
+        }));
+        assertEquals(0, balance());
     }
 
     @Test

@@ -34,15 +34,30 @@ public final class WriteWatch {
         before = writes();
     }
 
+    /** Tells whether the writes could be counted at the start. It ignores other kinds of databases. */
+    public boolean canTell() {
+        return transaction == null || !before.counts.contains(UNKNOWN);
+    }
+
+    /** In doubt, the step has written. */
     public boolean hasWritten() {
-        return transaction != null && !writes().equals(before);
+        return transaction != null && !(canTell() && writes().equals(before));
     }
 
     private Writes writes() {
         if (transaction == null) return null;
-        List<Long> counts =
-                transaction.connections().stream().map(WriteWatch::count).toList();
+        List<Long> counts = transaction.connections().stream()
+                .map(WriteWatch::countIfSupported)
+                .toList();
         return new Writes(counts, transaction.unsentWrites());
+    }
+
+    private static long countIfSupported(Connection connection) {
+        try {
+            return Database.canHaveGuards(connection) ? count(connection) : 0;
+        } catch (HoldfastException e) {
+            return UNKNOWN;
+        }
     }
 
     /**

@@ -37,12 +37,19 @@ public record Once<T>(StoreClient store, String name, Encoding<T> codec, Map<Str
 
     private <E extends Exception> T workAndMark(Work.With<GrantState, T, E> work, GrantState grant) throws E {
         WriteWatch watch = new WriteWatch();
+        if (!watch.canTell()) throw refuseUnwatched();
         T result = work.run(grant);
         if (watch.hasWritten()) throw refuseCommit(watch.transaction, grant);
         Cancellation.requireNone(name);
         Encoding.Encoded<T> encoded = encode(result);
         mark(grant, encoded.stored());
         return encoded.result();
+    }
+
+    private HoldfastException refuseUnwatched() {
+        String text = "the open transaction has failed or does not count its writes, with which the store's mark of "
+                + name + " could not commit; call this outside the transaction, or use SpringGuards.onceIn";
+        return HoldfastException.of("HF_ETRANSACTION", text);
     }
 
     /** The work may have had an effect outside the database too. So it is marked, but no later call succeeds. */

@@ -28,21 +28,23 @@ public final class SpringRivals implements TransactionSynchronization {
     private static final ThreadLocal<Long> LAST_END = ThreadLocal.withInitial(() -> 0L);
 
     private final long releasesAtBegin;
+    private final boolean isBeginKnown;
     private final Set<String> busyNames = new HashSet<>();
 
-    private SpringRivals(long releasesAtBegin) {
-        this.releasesAtBegin = releasesAtBegin;
+    private SpringRivals(boolean isBeginKnown) {
+        this.isBeginKnown = isBeginKnown;
+        releasesAtBegin = isBeginKnown ? PlainReleases.count() : LAST_END.get();
         TransactionSynchronizationManager.registerSynchronization(this);
     }
 
     public static void afterBegin() {
-        if (SpringThread.find(SpringRivals.class).isEmpty()) new SpringRivals(PlainReleases.count());
+        if (SpringThread.find(SpringRivals.class).isEmpty()) new SpringRivals(true);
     }
 
     /** Call it before each request for names that are new to the thread. Returns the check that follows their grant. */
     public static Runnable watch(StoreClient store, Collection<String> names, Map<String, Object> request) {
         if (!OldSnapshot.existsOnMysql()) return () -> {};
-        SpringRivals rivals = SpringThread.find(SpringRivals.class).orElseGet(() -> new SpringRivals(LAST_END.get()));
+        SpringRivals rivals = SpringThread.find(SpringRivals.class).orElseGet(() -> new SpringRivals(false));
         request.putIfAbsent("note", NOTE);
         for (String name : names) {
             if (store.holders(name).stream().anyMatch(each -> !each.note().equals(NOTE))) rivals.busyNames.add(name);
@@ -51,9 +53,11 @@ public final class SpringRivals implements TransactionSynchronization {
     }
 
     private void requireNone(Collection<String> names) {
-        if (Collections.disjoint(names, busyNames) && !PlainReleases.hasAny(names, releasesAtBegin)) return;
-        String text = "the lock " + names + " has had another holder during this transaction, whose snapshot may hide "
-                + "that holder's writes; repeat the transaction. To avoid this, ";
+        boolean isCertain = !Collections.disjoint(names, busyNames) || PlainReleases.hasAny(names, releasesAtBegin);
+        // From the stand-in, each new thread of a busy process would be in doubt.
+        if (!isCertain && !(isBeginKnown && PlainReleases.hasForgotten(releasesAtBegin))) return;
+        String text = "the lock " + names + (isCertain ? " has" : " may have") + " had another holder during this "
+                + "transaction, whose snapshot may hide that holder's writes; repeat the transaction. To avoid this, ";
         throw HoldfastException.of("HF_RETRY", text + SqlErrors.LOCK_FIRST);
     }
 
