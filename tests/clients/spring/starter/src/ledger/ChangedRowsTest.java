@@ -9,6 +9,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import holdfast.HoldfastException;
 import holdfast.Option;
+import jakarta.persistence.Column;
 import jakarta.persistence.ElementCollection;
 import jakarta.persistence.Entity;
 import jakarta.persistence.Id;
@@ -50,6 +51,7 @@ class ChangedRowsTest extends Scenes {
         String title;
         State state;
         int amount;
+        @Column(updatable = false) Integer visits;
         @ElementCollection Set<String> tags;
 
         @PostLoad
@@ -85,6 +87,33 @@ class ChangedRowsTest extends Scenes {
             ledger.locks.transactionLock("another:" + id, () -> ledger.pay(id, 1));
         });
         assertEquals(2037, ledger.amount("paid", id));
+    }
+
+    @Test
+    void soIsOneWhoseCounterOnlySqlCanChange() {
+        ledger.inTransaction(() -> {
+            Visitor user = loadBefore("visits = 1");
+            lock();
+            ledger.pay(id, user.visits);
+        });
+        assertEquals(1, ledger.amount("paid", id));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"never", "between the locks", "after both"})
+    void eachLockFollowsAFurtherVersionAndMissesNoWrite(String writes) {
+        Runnable request = () -> ledger.inTransaction(() -> {
+            Visitor user = loadBefore("title = 'paid'");
+            lock();
+            if (writes.startsWith("between")) user.title = "paid";
+            loadBefore("seen = '2030-01-01'");
+            lock("another:" + id);
+            if (writes.startsWith("after")) user.title = "paid";
+            ledger.pay(id, user.seen.getYear());
+        });
+        if (writes.equals("never")) request.run();
+        else assertRefused(request);
+        assertEquals(writes.equals("never") ? 2030 : 0, ledger.amount("paid", id));
     }
 
     private Consumer<Visitor> write(String kind) {

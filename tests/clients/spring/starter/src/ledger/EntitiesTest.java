@@ -238,19 +238,6 @@ class EntitiesTest extends Scenes {
     }
 
     @Test
-    void theRefusalAfterAnOwnBulkUpdateNamesARemedyThatHelps() {
-        Consumer<Boolean> request = detaches -> ledger.inTransaction(() -> {
-            Purchase purchase = entities.find(Purchase.class, id);
-            entities.createQuery("UPDATE VERSIONED Purchase SET amount = 5 WHERE id = " + id).executeUpdate();
-            if (detaches) entities.detach(purchase);
-            lock(FOR_DEPOSITS);
-        });
-        assertThatThrownBy(() -> request.accept(false)).hasMessageContainingAll("own bulk update", "detach");
-        request.accept(true);
-        assertEquals(5, ledger.amount("purchase", id));
-    }
-
-    @Test
     void aFlushOfTheLockFailsWithSpringsException() {
         assertRefused(() -> ledger.inTransaction(() -> {
             Deposit deposit = ledger.fetch(Deposit.class, id, "p.amount > 0");

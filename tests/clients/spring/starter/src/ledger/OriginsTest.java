@@ -3,6 +3,7 @@ package ledger;
 
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import holdfast.Option;
 import holdfast.spring.TransactionLocker;
@@ -68,6 +69,21 @@ class OriginsTest extends Scenes {
             lock("another:" + id, Option.refresh(Wallet.class));
             assertEquals(5, wallet.amount);
         });
+    }
+
+    @Test
+    void aSearchPathThatTheServerReportsIsNoticed() {
+        String server = ledger.rival.queryForObject("SELECT version()", String.class);
+        assumeTrue(server.matches("PostgreSQL (1[89]|[2-9]\\d).*"));
+        rival("CREATE SCHEMA other");
+        rival("CREATE TABLE other.wallet AS SELECT id, 77 AS amount FROM wallet");
+        assertThatThrownBy(() -> ledger.inTransaction(() -> {
+                    ledger.jdbc.execute("SET LOCAL search_path = other");
+                    entities.find(Wallet.class, id);
+                    ledger.jdbc.execute("SET LOCAL search_path = public");
+                    lock();
+                }))
+                .hasMessageContainingAll("another database or schema", "lockOnly");
     }
 
     @ParameterizedTest

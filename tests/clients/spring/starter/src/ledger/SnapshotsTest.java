@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 package ledger;
 
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -8,6 +9,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import holdfast.HoldfastException;
 import jakarta.persistence.Entity;
 import jakarta.persistence.Id;
+import jakarta.persistence.LockModeType;
 import jakarta.persistence.PostLoad;
 import java.util.Collections;
 import java.util.List;
@@ -19,9 +21,13 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import ledger.Model.Cart;
+import ledger.Model.Customer;
 import ledger.Model.Deposit;
+import ledger.Model.Item;
 import ledger.Model.Purchase;
 import ledger.Model.Wallet;
+import ledger.Rarities.Tariff;
+import org.hibernate.Session;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
@@ -79,6 +85,69 @@ class SnapshotsTest extends Scenes {
         CompletableFuture.runAsync(() -> ledger.locks.transactionLock("account:" + id, work))
                 .orTimeout(60, TimeUnit.SECONDS)
                 .join();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"wallet", "purchase"})
+    void aLockDoesNotGiveALockedEntityTheOlderValuesOfTheSnapshot(String table) {
+        Class<? extends Item> type = table.equals("wallet") ? Wallet.class : Purchase.class;
+        ledger.inTransaction(() -> {
+            ledger.fetch(Customer.class, id, "p.amount > 0");
+            if (type == Wallet.class) rival("UPDATE wallet SET amount = 1001 WHERE id = #");
+            else rivalChanges(table);
+            Item item = entities.find(type, id, LockModeType.PESSIMISTIC_WRITE);
+            lock();
+            item.add(1);
+            lock("another:" + id);
+            item.add(1);
+        });
+        assertEquals(1003, ledger.amount(table, id));
+    }
+
+    @Test
+    void norDoesItGiveThemToACollectionThatWasFetchedWithALock() {
+        ledger.inView(() -> {
+            ledger.inTransaction(() -> {
+                entities.find(Customer.class, id);
+                rival("INSERT INTO part (wallet, amount) VALUES (#, 5)");
+                String query = "FROM Wallet w JOIN FETCH w.parts WHERE w.id = " + id;
+                Wallet wallet = entities.createQuery(query, Wallet.class)
+                        .setLockMode(LockModeType.PESSIMISTIC_WRITE)
+                        .getSingleResult();
+                lock();
+                assertEquals(3, wallet.parts.size());
+            });
+            rival("INSERT INTO part (wallet, amount) VALUES (#, 5)");
+            under("LOCKER", () -> assertEquals(4, entities.find(Wallet.class, id).parts.size()));
+        });
+    }
+
+    @Test
+    void theOlderVersionOfTheSnapshotIsNotTakenForTheWorkOfABulkStatement() {
+        rival("INSERT INTO tariff (id, price, version) VALUES (#, 1, 0)");
+        assertRefused(() -> ledger.inTransaction(() -> {
+            readPaid();
+            rival("UPDATE tariff SET price = 1001, version = 1 WHERE id = #");
+            CompletableFuture.runAsync(() -> entities.find(Tariff.class, id)).join();
+            assertEquals(1001, entities.find(Tariff.class, id).price); // from the second-level cache
+            entities.createQuery("UPDATE Wallet SET amount = 5 WHERE id = " + id).executeUpdate();
+            lock();
+        }));
+    }
+
+    @Test
+    void anEntityDoesNotGetTheRowOfAnotherDatabaseOnTheSameConnection() {
+        String own = ledger.rival.queryForObject("SELECT DATABASE()", String.class);
+        rival("CREATE DATABASE " + own + "_other");
+        rival("CREATE TABLE " + own + "_other.wallet AS SELECT id, 77 AS amount FROM wallet");
+        assertThatThrownBy(() -> ledger.inTransaction(() -> {
+                    entities.find(Customer.class, id);
+                    entities.unwrap(Session.class).doWork(connection -> connection.setCatalog(own + "_other"));
+                    entities.find(Wallet.class, id);
+                    entities.unwrap(Session.class).doWork(connection -> connection.setCatalog(own));
+                    lock();
+                }))
+                .hasMessageContainingAll("Wallet " + id, "another database or schema", "lockOnly");
     }
 
     @ParameterizedTest

@@ -126,16 +126,21 @@ public final class Option {
      * <p><b>If a class is not named,</b> an entity with a new version gets its new values, and a write to it fails with
      * Spring's {@code ObjectOptimisticLockingFailureException}, which {@link #retries} does not repeat. The lock itself
      * fails with that exception if the row is deleted, or if the work could repeat the rival's write unnoticed. That is
-     * so if the rival has set a primitive, a small number, an enum, a null, an association or a mutable value, or has
-     * changed a loaded collection. With {@code @OptimisticLocking}, any change fails the lock. A row that somebody else
-     * has hidden behind {@code @SQLRestriction} counts as deleted. After your own bulk update or delete, refresh or
-     * detach the entity, because a lock may miss that change or take it for a rival's.
+     * so if the rival has set a primitive, a small number, an enum, a null, an association or a mutable value, unless
+     * its column is not {@code updatable}, or has changed a loaded collection. With {@code @OptimisticLocking}, any
+     * change fails the lock. A row that somebody else has hidden behind {@code @SQLRestriction} counts as deleted.
+     *
+     * <p><b>Your own change of the row is no conflict</b> if Hibernate has sent it in a bulk statement of the same
+     * transaction, or, with the starter, has saved the entity in an inner transaction. To recognise a bulk statement's
+     * change, the lock reads the committed rows on a second connection of the pool, for which it waits one second.
+     * After any other SQL of your own, or a bulk statement between two locks, refresh or detach the entity.
      *
      * <p><b>An entity from a native query or from another database</b> may not belong to the row with its id. If the
      * two differ, the lock fails with {@code HF_ETRANSACTION}, unless the class is named.
      *
      * <p><b>An unsaved change survives,</b> and the lock may flush it. If somebody else has changed the same attribute,
      * the call fails: with Spring's exception if a version protects the entity, and otherwise with {@code HF_RETRY}.
+     * A change of an entity that was loaded read-only fails the call if anything else in that entity is stale.
      *
      * <p>A collection whose elements have changed is a new object, and so is an embeddable, a converted value or a map
      * of JSON whose content has changed. So call a getter such as {@code account.getEntries()} after the lock. If you

@@ -5,6 +5,7 @@ import holdfast.Store;
 import holdfast.internal.base.Libraries;
 import holdfast.internal.bridge.Bridge;
 import holdfast.internal.spring.locks.SpringLocks;
+import holdfast.internal.spring.sessions.Sessions;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -75,6 +76,7 @@ final class TransactionWatch implements BeanPostProcessor, PriorityOrdered {
             stores.forEach(SpringLocks::afterConnect);
             if (failure != null || !transaction.isNewTransaction()) return;
             OuterTransactions.noteBegin(manager);
+            Sessions.afterBegin();
             LockContext.afterBegin();
             stores.forEach(SpringLocks::afterBegin);
         }

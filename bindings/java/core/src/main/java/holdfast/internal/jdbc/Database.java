@@ -138,6 +138,23 @@ public final class Database {
                 () -> connection.getMetaData().getURL() + " " + connection.getCatalog() + " " + connection.getSchema());
     }
 
+    /**
+     * Returns the database or the search path that was chosen on the connection, as far as its driver knows without a
+     * round trip. PostgreSQL reports the search path since version 18.
+     */
+    public static Object choiceOn(Connection connection) {
+        String product = productOf(connection);
+        if ("MySQL".equals(product) || "MariaDB".equals(product)) return call(connection::getCatalog);
+        Object driver = Wrappers.find(connection, PGJDBC);
+        try {
+            return driver == null
+                    ? null
+                    : ((Map<?, ?>) Libraries.get(driver, "getParameterStatuses")).get("search_path");
+        } catch (ReflectiveOperationException e) {
+            return null;
+        }
+    }
+
     /** Runs the action in this database of MySQL, and then goes back to the current one. */
     public void inCatalog(String catalog, Runnable action) {
         String current = catalog();
@@ -260,7 +277,7 @@ public final class Database {
     }
 
     /** A statement's own timeout would not help, because it needs an answer from the server too. */
-    private <T> T promptly(Call<T> step) {
+    <T> T promptly(Call<T> step) {
         int former = limitNetworkTimeout();
         try {
             return call(step);

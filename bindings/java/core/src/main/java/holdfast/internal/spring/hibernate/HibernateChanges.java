@@ -4,6 +4,7 @@ package holdfast.internal.spring.hibernate;
 import holdfast.internal.spring.hibernate.HibernateEntity.Plural;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collection;
 import java.util.List;
 import java.util.function.Supplier;
 import org.hibernate.FlushMode;
@@ -53,6 +54,21 @@ final class HibernateChanges {
         setAside.forEach(Runnable::run);
     }
 
+    /** Refuses a reload that would discard a change of a read-only entity. Returns the check for its cascades. */
+    Runnable watchReadOnly(Collection<HibernateEntity> stale, HibernateVersions versions) {
+        for (HibernateEntity each : stale) {
+            if (each.isChangedButReadOnly()) throw versions.refuseChange(each);
+        }
+        List<HibernateEntity> changed = HibernateEntity.loadedIn(session).stream()
+                .filter(HibernateEntity::isChangedButReadOnly)
+                .toList();
+        return () -> {
+            for (HibernateEntity each : changed) {
+                if (!each.isManaged() || !each.isChangedButReadOnly()) throw versions.refuseChange(each);
+            }
+        };
+    }
+
     private boolean checkAndFlush(HibernateVersions versions) {
         HibernateEntity stale = check(versions, flushAtCommit());
         if (flushAtCommit()) session.flush();
@@ -74,7 +90,7 @@ final class HibernateChanges {
             int[] own = each.dirtyAttributes();
             if (own.length == 0) continue;
             boolean canWait = Arrays.stream(own).allMatch(i -> canWait(each, i));
-            if (each.hasRival()) {
+            if (each.hasRival() && !each.matchesLockedRow()) {
                 if (!canWait || each.hasRivalIn(own)) throw versions.refuseChange(each);
                 stale = each;
             }

@@ -4,8 +4,10 @@ package holdfast.internal.spring.hibernate;
 import static java.util.stream.Collectors.groupingBy;
 
 import jakarta.persistence.EntityManager;
+import jakarta.persistence.LockModeType;
 import jakarta.persistence.criteria.CriteriaQuery;
 import jakarta.persistence.criteria.Root;
+import java.sql.Connection;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.List;
@@ -15,6 +17,7 @@ import org.hibernate.CacheMode;
 import org.hibernate.Filter;
 import org.hibernate.FlushMode;
 import org.hibernate.Session;
+import org.hibernate.SessionBuilder;
 import org.hibernate.engine.spi.EntityEntry;
 import org.hibernate.engine.spi.PersistenceContext;
 import org.hibernate.engine.spi.SessionImplementor;
@@ -30,7 +33,16 @@ final class HibernateCopies implements AutoCloseable {
     private final Session reader;
 
     HibernateCopies(Session session) {
-        reader = session.sessionWithOptions().connection().openSession();
+        this(session.sessionWithOptions().connection());
+    }
+
+    /** Reads on another connection than the session's. */
+    HibernateCopies(Session session, Connection connection) {
+        this(session.sessionWithOptions().connection(connection));
+    }
+
+    private HibernateCopies(SessionBuilder options) {
+        reader = options.openSession();
         reader.setCacheMode(CacheMode.IGNORE);
         reader.setHibernateFlushMode(FlushMode.MANUAL);
         reader.setFetchBatchSize(IDS_IN_QUERY);
@@ -97,9 +109,18 @@ final class HibernateCopies implements AutoCloseable {
 
     /** It finds an entity that a filter hides only from queries. */
     private void find(HibernateEntity entity) {
+        find(entity, LockModeType.NONE);
+    }
+
+    /** Reads past MySQL's snapshot. The transaction must have locked the row, or this might wait. */
+    void readLocked(HibernateEntity entity) {
+        find(entity, LockModeType.PESSIMISTIC_READ);
+    }
+
+    private void find(HibernateEntity entity, LockModeType mode) {
         EntityManager entities = reader;
         Class<?> type = entity.persister.getMappedClass();
-        entities.find(type, entity.id, Map.of(FETCH_GRAPH, entities.createEntityGraph(type)));
+        entities.find(type, entity.id, mode, Map.of(FETCH_GRAPH, entities.createEntityGraph(type)));
     }
 
     /** Returns null if the row is deleted or hidden, or unless {@link #canRead}. */

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: MIT
 package holdfast.internal.spring.hibernate;
 
+import holdfast.internal.jdbc.Database;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Set;
 import java.util.function.IntPredicate;
 import org.hibernate.Hibernate;
 import org.hibernate.LockMode;
@@ -21,6 +23,13 @@ import org.hibernate.type.Type;
 
 /** One entity of a session of Hibernate. */
 final class HibernateEntity {
+    static final Set<LockMode> PESSIMISTIC = Set.of(
+            LockMode.PESSIMISTIC_READ,
+            LockMode.PESSIMISTIC_WRITE,
+            LockMode.PESSIMISTIC_FORCE_INCREMENT,
+            LockMode.UPGRADE_NOWAIT,
+            LockMode.UPGRADE_SKIPLOCKED);
+
     final Object object;
     final EntityPersister persister;
     final Object id;
@@ -95,6 +104,26 @@ final class HibernateEntity {
         return entry().getLockMode() == LockMode.WRITE;
     }
 
+    boolean isLockedByProgram() {
+        return PESSIMISTIC.contains(entry().getLockMode());
+    }
+
+    /**
+     * On MySQL, a locking read gives newer values than the transaction's snapshot, from which a reload would take its
+     * own. Tells whether the program has locked the row, and the entity has its latest values.
+     */
+    boolean matchesLockedRow() {
+        if (!isLockedByProgram() || !HibernateCopies.canRead(this)) return false;
+        if (!session.doReturningWork(Database::productOf).matches("MySQL|MariaDB")) return false;
+        try (HibernateCopies copies = new HibernateCopies(session)) {
+            copies.readLocked(this);
+            HibernateEntity copy = copies.of(this);
+            return copy != null
+                    && !new HibernateValues(session)
+                            .areKnownToDiffer(persister.getPropertyTypes(), savedValues(), copy.savedValues());
+        }
+    }
+
     boolean isReadOnly() {
         return entry().getLoadedState() == null;
     }
@@ -103,9 +132,21 @@ final class HibernateEntity {
         return persister.getValues(object);
     }
 
-    /** Returns the values as they were read or last saved. Hibernate keeps no copy of a read-only entity's. */
+    /** Returns the values as they were read or last saved. */
     Object[] savedValues() {
-        return isReadOnly() ? values() : entry().getLoadedState();
+        if (!isReadOnly()) return entry().getLoadedState();
+        Object[] saved = values();
+        Object[] loaded = HibernateInternals.historyOf(session).readOnlyStateOf(this);
+        for (int i = 0; loaded != null && i < saved.length; i++) {
+            if (loaded[i] != HibernateValues.UNFETCHED) saved[i] = loaded[i];
+        }
+        return saved;
+    }
+
+    /** Tells whether the program has made a change that Hibernate will never save, and a reload would discard. */
+    boolean isChangedButReadOnly() {
+        return isReadOnly()
+                && new HibernateValues(session).areKnownToDiffer(persister.getPropertyTypes(), savedValues(), values());
     }
 
     /** Returns the indexes of the attributes that Hibernate would save. */
@@ -161,6 +202,13 @@ final class HibernateEntity {
     /** Returns null if the row is deleted. */
     Object readVersion() {
         return persister.getCurrentVersion(id, session);
+    }
+
+    @SuppressWarnings("unchecked")
+    boolean isLaterThan(HibernateEntity copy) {
+        return version() instanceof Comparable<?> own
+                && copy.version() != null
+                && ((Comparable<Object>) own).compareTo(copy.version()) > 0;
     }
 
     boolean isSameVersion(Object one, Object other) {

@@ -6,13 +6,18 @@ import java.lang.ref.WeakReference;
 import java.sql.Connection;
 import java.util.Collections;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.WeakHashMap;
 import org.hibernate.ConnectionReleaseMode;
 import org.hibernate.LockMode;
+import org.hibernate.SessionEventListener;
+import org.hibernate.collection.spi.PersistentCollection;
+import org.hibernate.engine.spi.CollectionEntry;
 import org.hibernate.engine.spi.EntityEntry;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.event.spi.FlushEntityEvent;
+import org.hibernate.type.Type;
 
 /**
  * Where the values of one session's entities have come from, if not from their rows in the present database. A reload
@@ -26,20 +31,96 @@ final class HibernateHistory {
     /** The addresses of the entities from before the latest change of database. */
     private final Map<EntityEntry, String> addresses = new WeakHashMap<>();
 
+    /** Hibernate keeps no copy of a read-only entity's values, but the program can change them all the same. */
+    private final Map<EntityEntry, Object[]> readOnlyStates = new WeakHashMap<>();
+
+    private final Map<EntityEntry, Object> versionsOfInnerTransactions = new WeakHashMap<>();
+
+    /** For each entity with a {@link HibernateNewVersion}, the objects that it got for the rivals' attributes. */
+    private final Map<EntityEntry, Map<Integer, Object>> valuesOfRivals = new WeakHashMap<>();
+
+    /** The collections that the present transaction has loaded with FOR UPDATE. Null before the session's first. */
+    private Set<CollectionEntry> ofLockingReads;
+
     private Connection connection;
+    private Object choice;
     private String address;
 
-    /** A session that gives its connection back may get the next one from another tenant's database or schema. */
+    /** A session may get its next connection from another tenant's database or schema. */
     void noteConnection(SessionImplementor session) {
         var logical = session.getJdbcCoordinator().getLogicalConnection();
-        if (logical.getConnectionHandlingMode().getReleaseMode() == ConnectionReleaseMode.ON_CLOSE) return;
-        if (!logical.isPhysicallyConnected() || logical.getPhysicalConnection() == connection) return;
+        if (logical.isPhysicallyConnected() && logical.getPhysicalConnection() != connection) noteTenant(session);
+    }
+
+    /** Like {@link #noteConnection}, but it also notices another database or schema on the same connection. */
+    void noteTenant(SessionImplementor session) {
+        var logical = session.getJdbcCoordinator().getLogicalConnection();
+        if (!logical.isPhysicallyConnected()) return;
+        Object chosen = Database.choiceOn(logical.getPhysicalConnection());
+        if (logical.getPhysicalConnection() == connection && Objects.equals(chosen, choice)) return;
         connection = logical.getPhysicalConnection();
-        String present = Database.addressOf(connection);
+        choice = chosen;
+        boolean isKept = logical.getConnectionHandlingMode().getReleaseMode() == ConnectionReleaseMode.ON_CLOSE;
+        String present = choice + (isKept ? "" : " " + Database.addressOf(connection));
         if (address != null && !address.equals(present)) {
             HibernateEntity.loadedIn(session).forEach(each -> addresses.putIfAbsent(each.entry(), address));
         }
         address = present;
+    }
+
+    void noteReadOnly(EntityEntry entry, Object entity) {
+        Object[] state = entry.getPersister().getValues(entity);
+        Type[] types = entry.getPersister().getPropertyTypes();
+        for (int i = 0; i < state.length; i++) {
+            if (state[i] == null || state[i] == HibernateValues.UNFETCHED || !types[i].isMutable()) continue;
+            state[i] = types[i].deepCopy(state[i], entry.getPersister().getFactory());
+        }
+        readOnlyStates.put(entry, state);
+    }
+
+    /** Returns null unless the entity was read-only when it was loaded. */
+    Object[] readOnlyStateOf(HibernateEntity entity) {
+        return readOnlyStates.get(entity.entry());
+    }
+
+    void noteInnerTransaction(EntityEntry entry, Object version) {
+        versionsOfInnerTransactions.put(entry, version);
+    }
+
+    /** Returns the version that an inner transaction of this thread has given the row since the load, or null. */
+    Object versionOfInnerTransaction(HibernateEntity entity) {
+        return versionsOfInnerTransactions.get(entity.entry());
+    }
+
+    void noteValuesOfRivals(HibernateEntity entity, Map<Integer, Object> values) {
+        valuesOfRivals.put(entity.entry(), values);
+    }
+
+    /** Returns null unless a lock has followed a new version, and knows what has changed. */
+    Map<Integer, Object> valuesOfRivals(HibernateEntity entity) {
+        return valuesOfRivals.get(entity.entry());
+    }
+
+    void noteLockingRead(SessionImplementor session, PersistentCollection<?> collection) {
+        if (ofLockingReads == null) {
+            ofLockingReads = Collections.newSetFromMap(new WeakHashMap<>());
+            session.addEventListeners(new AtEnd(ofLockingReads::clear));
+        }
+        ofLockingReads.add(session.getPersistenceContextInternal().getCollectionEntry(collection));
+    }
+
+    private record AtEnd(Runnable action) implements SessionEventListener {
+        @Override
+        public void transactionCompletion(boolean successful) {
+            action.run();
+        }
+    }
+
+    boolean isOfLockingRead(SessionImplementor session, Object value) {
+        return ofLockingReads != null
+                && value instanceof PersistentCollection<?> collection
+                && ofLockingReads.contains(
+                        session.getPersistenceContextInternal().getCollectionEntry(collection));
     }
 
     void noteNativeQuery(EntityEntry entry) {

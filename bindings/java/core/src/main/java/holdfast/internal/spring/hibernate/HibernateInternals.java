@@ -28,6 +28,7 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.hibernate.collection.spi.PersistentCollection;
 import org.hibernate.engine.spi.CollectionEntry;
+import org.hibernate.engine.spi.EntityEntry;
 import org.hibernate.engine.spi.PersistenceContext;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.event.spi.FlushEntityEvent;
@@ -77,6 +78,7 @@ final class HibernateInternals {
         public void register(JdbcValuesSourceProcessingState state) {
             endForgotten();
             super.register(state);
+            attempt(() -> history.noteTenant((SessionImplementor) state.getSession()));
             attempt(() -> begin(state, () -> sourceOf(state)));
         }
 
@@ -100,7 +102,11 @@ final class HibernateInternals {
             areNative.push(queryIn(state) instanceof NativeQuery);
             running.put(state, () -> {
                 areNative.pop();
-                if (!loaded.isEmpty()) note((SessionImplementor) state.getSession(), source.get(), loaded.values());
+                if (loaded.isEmpty()) return;
+                SessionImplementor session = (SessionImplementor) state.getSession();
+                note(session, source.get(), loaded.values());
+                if (isLocking(state))
+                    loaded.values().forEach(each -> history.noteLockingRead(session, each.getCollectionInstance()));
             });
         }
 
@@ -160,13 +166,17 @@ final class HibernateInternals {
     static void afterLoad(PostLoadEvent event) {
         SessionImplementor session = event.getSession();
         Loads loads = session == null ? null : loadsOf(session);
-        if (loads == null || !Boolean.TRUE.equals(loads.areNative.peek())) return;
-        loads.history.noteNativeQuery(session.getPersistenceContextInternal().getEntry(event.getEntity()));
+        EntityEntry entry =
+                loads == null ? null : session.getPersistenceContextInternal().getEntry(event.getEntity());
+        if (entry == null) return;
+        if (Boolean.TRUE.equals(loads.areNative.peek())) loads.history.noteNativeQuery(entry);
+        if (entry.getLoadedState() == null) loads.attempt(() -> loads.history.noteReadOnly(entry, event.getEntity()));
     }
 
     static void afterFlush(FlushEntityEvent event) {
         watch(event.getSession());
         historyOf(event.getSession()).noteFlush(event);
+        HibernateNesting.noteFlush(event);
     }
 
     /** It is empty for a session that has neither loaded nor flushed. */
@@ -181,6 +191,11 @@ final class HibernateInternals {
         if (loads == null) return null;
         loads.endForgotten();
         return loads.hasFailed ? null : loads.origins;
+    }
+
+    private static boolean isLocking(JdbcValuesSourceProcessingState state) {
+        var options = state.getExecutionContext().getQueryOptions().getLockOptions();
+        return options != null && HibernateEntity.PESSIMISTIC.contains(options.getLockMode());
     }
 
     private static Source sourceOf(JdbcValuesSourceProcessingState state) {

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: MIT
 package holdfast.internal.spring.hibernate;
 
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.IntStream;
 import org.hibernate.LockMode;
 import org.hibernate.engine.spi.EntityEntry;
@@ -24,14 +26,22 @@ record HibernateNewVersion(
         Object oldVersion,
         Object newVersion,
         List<Integer> attributes) {
+    /** For the program's own change of the row. */
+    static HibernateNewVersion ofOwnWork(SessionImplementor session, HibernateEntity entity, HibernateEntity copy) {
+        return new HibernateNewVersion(session, entity, entity.version(), copy.version(), List.of());
+    }
+
     /** Returns null if a write might not show. */
     static HibernateNewVersion of(SessionImplementor session, HibernateEntity entity, HibernateEntity copy) {
-        if (entity.isReadOnly() || entity.hasOldVersion()) return null;
+        Map<Integer, Object> earlier =
+                entity.hasOldVersion() ? HibernateInternals.historyOf(session).valuesOfRivals(entity) : Map.of();
+        if (entity.isReadOnly() || earlier == null || isAssigned(entity, earlier)) return null;
         Type[] types = entity.persister.getPropertyTypes();
         HibernateValues values = new HibernateValues(session);
         List<Integer> changed = IntStream.range(0, types.length)
-                .filter(i -> i != entity.versionAttribute())
-                .filter(i -> !values.isSame(types[i], entity.savedValues()[i], copy.savedValues()[i]))
+                .filter(i -> i != entity.versionAttribute() && canBeSaved(entity, i))
+                .filter(i -> earlier.containsKey(i)
+                        || !values.isSame(types[i], entity.savedValues()[i], copy.savedValues()[i]))
                 .boxed()
                 .toList();
         try (HibernateCopies copies = new HibernateCopies(session)) {
@@ -41,6 +51,14 @@ record HibernateNewVersion(
             if (!changed.stream().allMatch(i -> showsWrite(types[i], i, copy, second))) return null;
         }
         return new HibernateNewVersion(session, entity, entity.version(), copy.version(), changed);
+    }
+
+    /** Hibernate ignores a write to a basic attribute that it may not update, and then checks no version either. */
+    private static boolean canBeSaved(HibernateEntity entity, int attribute) {
+        Type type = entity.persister.getPropertyTypes()[attribute];
+        return type.isAssociationType()
+                || type.isComponentType()
+                || entity.persister.getPropertyUpdateability()[attribute];
     }
 
     /** Each load must give the attribute an object of its own, which stays until it is assigned. */
@@ -55,17 +73,25 @@ record HibernateNewVersion(
         boolean isKnown = entity.isSameVersion(newVersion, entity.version());
         keepOldVersion(entity, oldVersion);
         Object[] given = entity.values();
+        Map<Integer, Object> ofRivals = new HashMap<>();
+        attributes.forEach(i -> ofRivals.put(i, given[i]));
+        if (isKnown) HibernateInternals.historyOf(session).noteValuesOfRivals(entity, ofRivals);
         String problem = "its row has a new version; repeat the whole request, or load the entity under the lock. "
                 + "To accept a new version, name the class in the lock's refresh";
-        session.addEventListeners(new HibernateWriteCheck(entity, () -> isWritten(given), problem));
+        session.addEventListeners(new HibernateWriteCheck(entity, this::isWritten, problem));
         return isKnown;
     }
 
     /** The program's own refresh, or a lock that names the class, accepts the new version. */
-    private boolean isWritten(Object[] given) {
+    private boolean isWritten() {
         if (!entity.isSameVersion(oldVersion, entity.version())) return false;
+        Map<Integer, Object> given = HibernateInternals.historyOf(session).valuesOfRivals(entity);
+        return given == null || isAssigned(entity, given) || entity.dirtyAttributes().length > 0;
+    }
+
+    private static boolean isAssigned(HibernateEntity entity, Map<Integer, Object> given) {
         Object[] present = entity.values();
-        return attributes.stream().anyMatch(i -> present[i] != given[i]) || entity.dirtyAttributes().length > 0;
+        return given.entrySet().stream().anyMatch(each -> present[each.getKey()] != each.getValue());
     }
 
     /** Hibernate checks an update, a deletion and a lock against the version in its entry, and not in the entity. */

@@ -22,6 +22,11 @@ public final class HibernateOrm implements Orm {
     }
 
     @Override
+    public void afterBegin() {
+        HibernateNesting.afterBegin();
+    }
+
+    @Override
     public boolean mayHaveRead() {
         return bound().stream().anyMatch(HibernateSession::hasEntities);
     }
@@ -59,7 +64,7 @@ public final class HibernateOrm implements Orm {
         return !delegates().allMatch(SessionImplementor.class::isInstance);
     }
 
-    private static List<HibernateSession> bound() {
+    static List<HibernateSession> bound() {
         return delegates()
                 .filter(SessionImplementor.class::isInstance)
                 .map(each -> new HibernateSession((SessionImplementor) each))

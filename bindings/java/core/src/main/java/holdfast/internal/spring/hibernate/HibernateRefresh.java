@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 package holdfast.internal.spring.hibernate;
 
+import holdfast.internal.jdbc.Database;
 import holdfast.internal.spring.hibernate.HibernateEntity.Plural;
 import holdfast.internal.spring.hibernate.HibernateFilters.Kind;
 import holdfast.internal.values.Refresh;
@@ -11,14 +12,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
-import java.util.stream.IntStream;
 import org.hibernate.collection.spi.PersistentCollection;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.type.Type;
 
 /**
  * What a lock does to a session. It compares the entities with their rows, and reads the stale ones again. Unless the
- * lock names the class, a deleted row is a conflict, and so is a new version that {@link HibernateNewVersion} refuses.
+ * lock names the class, a rival's deletion is a conflict, and so is a version that {@link HibernateNewVersion} refuses.
  */
 final class HibernateRefresh {
     enum Occasion {
@@ -38,11 +38,15 @@ final class HibernateRefresh {
     private final HibernateChanges changes;
     private final HibernateFilters filters;
     private final HibernateHistory history;
+    private final HibernateOwnWork ownWork;
     private final Map<HibernateEntity, HibernateStaleEntity> stale = new LinkedHashMap<>();
     private final List<HibernateNewVersion> newVersions = new ArrayList<>();
     private final List<HibernateEntity> deleted = new ArrayList<>();
     /** The objects whose rows a rival has changed. */
     private final Set<Object> changed = HibernateValues.identitySet();
+
+    /** The objects whose new versions are the program's own work. */
+    private final Set<Object> ofOwnWork = HibernateValues.identitySet();
 
     /** @param atCommit gets the checks for the commit */
     HibernateRefresh(SessionImplementor session, Refresh refresh, Occasion occasion, Consumer<Runnable> atCommit) {
@@ -55,13 +59,14 @@ final class HibernateRefresh {
         changes = new HibernateChanges(session);
         filters = new HibernateFilters(session);
         history = HibernateInternals.historyOf(session);
+        ownWork = new HibernateOwnWork(session);
     }
 
     /** Returns false if unsaved changes have kept it from reloading all that is stale. */
     boolean run() {
         if (covered().isEmpty()) return true;
         HibernateStart.requirePrepared(session.getFactory());
-        session.doWork(connection -> history.noteConnection(session));
+        session.doWork(connection -> history.noteTenant(session));
         try {
             boolean savesFirst = covered().stream().anyMatch(this::mayHaveUnsavedElements);
             boolean isSaved = savesFirst && saveChanges();
@@ -96,7 +101,9 @@ final class HibernateRefresh {
     }
 
     private void reload() {
-        Runnable checkVersions = versions.watchEntities(); // Hibernate 7 also reloads what a cascade reaches
+        // Hibernate 7 also reloads what a cascade reaches.
+        Runnable checkVersions = versions.watchEntities(ofOwnWork);
+        Runnable checkReadOnly = changes.watchReadOnly(stale.keySet(), versions);
         HibernateHeldValues held = new HibernateHeldValues(session, atCommit);
         HibernateStaleEntity.reload(List.copyOf(stale.values()), versions, atCommit);
         held.restore();
@@ -105,6 +112,7 @@ final class HibernateRefresh {
             if (!each.forbidWrites()) changedAgain.add(each.entity());
         }
         checkVersions.run();
+        checkReadOnly.run();
         changedAgain.forEach(this::refuse);
     }
 
@@ -121,7 +129,7 @@ final class HibernateRefresh {
             copies.read(entities);
             for (HibernateEntity each : entities) {
                 HibernateEntity copy = copies.of(each);
-                if (!compareRow(each, copy)) continue;
+                if (isAheadOfSnapshot(each, copy) || !compareRow(each, copy)) continue;
                 each.collections().forEach(HibernateRefresh::forgetSize);
                 if (comparesElements) compareCollections(each, copy);
             }
@@ -131,10 +139,21 @@ final class HibernateRefresh {
         stale.values().removeIf(each -> each.hasStaleCollections() && !mayReloadCollections(each.entity()));
     }
 
+    private boolean isAheadOfSnapshot(HibernateEntity entity, HibernateEntity copy) {
+        return entity.isLockedByProgram() && (copy == null || !isSame(entity, copy)) && entity.matchesLockedRow();
+    }
+
+    /** Where there is a snapshot, a locking read has also locked the gaps, so its collection has not changed since. */
+    private boolean mayBeAheadOfSnapshot(Plural plural) {
+        return history.isOfLockingRead(session, plural.value()) && session.doReturningWork(Database::hidesCommits);
+    }
+
     /** A write that repeats the rival's would not show in a collection. */
     private boolean mayReloadCollections(HibernateEntity entity) {
         if (history.isOfOtherDatabase(entity) && !isNamed(entity)) return refuseGuess(entity);
-        return newVersions.stream().noneMatch(each -> each.entity() == entity) || refuse(entity);
+        return ofOwnWork.contains(entity.object)
+                || newVersions.stream().noneMatch(each -> each.entity() == entity)
+                || refuse(entity);
     }
 
     /** Returns whether the entity may be read again. */
@@ -142,14 +161,12 @@ final class HibernateRefresh {
         if (!isKnownRow(entity, copy)) return refuseGuess(entity);
         if (versions.protects(entity)
                 && !entity.isSameVersion(entity.version(), copy == null ? entity.readVersion() : copy.version())) {
-            return followNewVersion(entity, copy);
+            return copy == null ? followDeletion(entity) : followNewVersion(entity, copy);
         }
         if (copy == null && (HibernateCopies.canRead(entity) || entity.readRow() == null)) {
             // The row is deleted, or hidden as by @SQLRestriction. The session's own change can hide it too.
             if (entity.isWritten() || new HibernateRestriction(entity).mayBeOwnWork()) return false;
-            if (!isNamed(entity)) return refuse(entity);
-            deleted.add(entity);
-            return false;
+            return followDeletion(entity);
         }
         if (copy != null && isSame(entity, copy) && !entity.hasOldVersion()) return true;
         if (copy == null ? entity.hasRival() : new HibernateRivals(values, entity).haveChanged(copy.savedValues())) {
@@ -166,19 +183,26 @@ final class HibernateRefresh {
         if (!isInDoubt || isNamed(entity)) return true;
         if (!history.isOfOtherDatabase(entity) && history.hasWritten(entity)) return true; // Hibernate has saved to it
         if (copy == null) return !HibernateCopies.canRead(entity) && !entity.hasRival();
-        Type[] types = entity.persister.getPropertyTypes();
-        Object[] known = entity.savedValues();
-        Object[] present = copy.savedValues();
-        return IntStream.range(0, types.length)
-                .allMatch(i -> values.isSame(types[i], known[i], present[i]) || !values.canCompare(types[i], known[i]));
+        return !values.areKnownToDiffer(entity.persister.getPropertyTypes(), entity.savedValues(), copy.savedValues());
+    }
+
+    private boolean followDeletion(HibernateEntity entity) {
+        if (!isNamed(entity) && !ownWork.explains(entity, null)) return refuse(entity);
+        deleted.add(entity);
+        return false;
     }
 
     private boolean followNewVersion(HibernateEntity entity, HibernateEntity copy) {
-        if (copy == null || occasion == Occasion.AFTER_OWN_COMMIT) return refuse(entity);
+        if (occasion == Occasion.AFTER_OWN_COMMIT) return refuse(entity);
         if (isSame(entity, copy)) return true; // an earlier lock has followed it
+        if (entity.isLaterThan(copy)) return refuse(entity); // a cache may be ahead of the snapshot
         HibernateNewVersion next = HibernateNewVersion.of(session, entity, copy);
-        if (next == null) return refuse(entity);
-        newVersions.add(next);
+        if (next == null || ownWork.isOfInnerTransaction(entity, copy)) {
+            if (!ownWork.explains(entity, copy)) return refuse(entity);
+            ofOwnWork.add(entity.object);
+            if (!entity.isReadOnly()) next = HibernateNewVersion.ofOwnWork(session, entity, copy);
+        }
+        if (next != null) newVersions.add(next);
         changed.add(entity.object);
         versions.evictFromSharedCache(entity);
         staleOf(entity);
@@ -199,7 +223,7 @@ final class HibernateRefresh {
 
     private void compareCollections(HibernateEntity entity, HibernateEntity copy) {
         for (Plural each : entity.collections()) {
-            if (!each.isLoaded()) continue;
+            if (!each.isLoaded() || mayBeAheadOfSnapshot(each)) continue;
             Kind kind = filters.add(entity, each);
             if (kind == Kind.FILTERED) continue;
             if (copy != null && values.haveSameElements(entity, each, copy.valueOf(each))) continue;

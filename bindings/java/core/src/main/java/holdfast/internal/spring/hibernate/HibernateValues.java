@@ -40,6 +40,12 @@ record HibernateValues(SessionImplementor session) {
         return IntStream.range(0, types.length).allMatch(i -> isSame(types[i], known[i], other[i]));
     }
 
+    /** Leaves out the values that cannot be compared. */
+    boolean areKnownToDiffer(Type[] types, Object[] known, Object[] other) {
+        return IntStream.range(0, types.length)
+                .anyMatch(i -> !isSame(types[i], known[i], other[i]) && canCompare(types[i], known[i]));
+    }
+
     boolean areSameButForRounding(Type[] types, Object[] written, Object[] read) {
         return IntStream.range(0, types.length).allMatch(i -> isSameButForRounding(types[i], written[i], read[i]));
     }

@@ -9,6 +9,7 @@ import jakarta.persistence.EntityManagerFactory;
 import jakarta.persistence.OptimisticLockException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.springframework.orm.ObjectOptimisticLockingFailureException;
 
@@ -27,10 +28,10 @@ record HibernateVersions(SessionImplementor session, Refresh refresh) {
     }
 
     /** Returns a check that the protected entities have kept their present versions, as through a reload. */
-    Runnable watchEntities() {
+    Runnable watchEntities(Set<Object> exempt) {
         List<Runnable> checks = new ArrayList<>();
         for (HibernateEntity each : HibernateEntity.loadedIn(session)) {
-            if (!protects(each)) continue;
+            if (!protects(each) || exempt.contains(each.object)) continue;
             Object version = each.version();
             checks.add(() -> {
                 if (each.isManaged() && each.isSameVersion(version, each.version())) return;
@@ -53,8 +54,8 @@ record HibernateVersions(SessionImplementor session, Refresh refresh) {
         evictFromSharedCache(entity);
         String text = entity + " was loaded before the lock, and its row has been changed or deleted since; repeat the "
                 + "whole request, or load the entity under the lock. To accept such a change, name the class in the "
-                + "lock's refresh. If the work does not use the entity, give the call lockOnly. After the request's "
-                + "own bulk update or delete, refresh or detach the entity";
+                + "lock's refresh. If the work does not use the entity, give the call lockOnly. If the request "
+                + "has changed the row itself, refresh or detach the entity";
         return new ObjectOptimisticLockingFailureException(entity.persister.getEntityName(), entity.id, text, null);
     }
 

@@ -10,6 +10,9 @@ public interface Orm {
         return List.of();
     }
 
+    /** The starter calls it at least once when a transaction has begun. */
+    default void afterBegin() {}
+
     /** Tells whether a session may have cached a value. */
     boolean mayHaveRead();
 

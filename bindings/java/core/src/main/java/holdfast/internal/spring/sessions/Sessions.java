@@ -45,6 +45,10 @@ public final class Sessions {
         return ORMS.stream().flatMap(each -> each.sessions().stream()).toList();
     }
 
+    public static void afterBegin() {
+        ORMS.forEach(Orm::afterBegin);
+    }
+
     /** Keeps the sessions from answering with what they have read before the lock. */
     public static void refresh(Refresh refresh) {
         new SessionsReload(refresh).afterLock();
