@@ -54,12 +54,12 @@ static void fill_request(renew_call *call)
         int64_t lease_ms = MIN(call->lease_ms > 0 ? call->lease_ms : each->held->claim.lease_ms,
                                hf__ms_until(each->held->hold_until_us, call->sent_us));
 
+        hf__held_grant_note_request(each->held, lease_ms, call->deadline_us);
         each->claim = each->held->claim;
         each->end_us = each->is_partner ? 0 : hf__held_grant_deadline(each->held, lease_ms, call->sent_us);
         call->renewals[i] = (hf_renewal){.claim = &each->claim,
                                          .lease_ms = lease_ms,
                                          .left_ms = hf__ms_until(each->held->deadline_us, call->sent_us)};
-        hf__held_grant_note_request(each->held, lease_ms, call->deadline_us);
     }
     call->client->stats.renewals++;
 }
