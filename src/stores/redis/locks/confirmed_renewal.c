@@ -24,7 +24,8 @@ static void part_done(hf_request *part)
         if ((status = all->parts[i].status) != HF_OK)
             whole->err = all->parts[i].err;
     free(all);
-    hf__redis_complete(whole, status, NULL);
+    whole->status = status;
+    whole->done(whole); /* its driver may be reading store_data, which hf__redis_complete() would write */
 }
 
 void hf__redis_renew_confirmed(hf__redis *store, hf_request *request)
