@@ -574,7 +574,7 @@ typedef struct hf_once_options {
     const void *request;     /* binds the name to these bytes, of which the store keeps a digest; may be NULL */
     size_t      request_len; /* in bytes; 0: the request ends with NUL */
     const char *every;       /* a cron expression such as "0 3 * * 1-5", or a length of time; see hf_period */
-    const char *zone;        /* "Europe/Berlin", "UTC", "+05:30"; NULL: $TZ, or else the host's zone */
+    const char *zone;        /* "Europe/Berlin", "UTC", "+05:30"; NULL: $CRON_TZ, $TZ, or the host's zone */
     int64_t     offset_ms;   /* periods begin this much later, or earlier if negative; less than one period */
     int64_t     begun_ms;    /* since 1970: a later acquire belongs to the period of this time; 0: to its own */
     const char *period;      /* a label of hf_period: every acquire belongs to that period; NULL: the clock decides */
@@ -655,6 +655,8 @@ HF_API int hf_force(hf_lock *lock, int64_t wait_ms, const hf_stop *stop, hf_erro
  *    gets HF_DONE, with that success's period, and its result while the mark lasts. `period` or hf_force() runs it.
  *  - An acquire without `zone` returns HF_EINVALID if the zone of the last run gives a cron expression other times. So
  *    does one with "default:" before its zone, by which a client passes its runtime's default zone.
+ *  - Without `period`, it also returns HF_EINVALID if the store's clock shows that the host's could use up a period
+ *    or repeat one.
  *  - The grant is also the plain mutex of the name, which gives the fence and the stamp. So runs never overlap.
  *  - The last 5 s of a period, at most a tenth of it, count for the next one. Hosts that start together at a boundary
  *    therefore agree, if no clock is further behind than that.

@@ -196,8 +196,8 @@ func Request(body []byte) Option {
 // waits at most until its period ends, and then returns [ErrBusy].
 func Every(period string) Option { return func(r *request) { r.Every = &period } }
 
-// Zone sets the time zone of the periods of [Every], such as "Europe/Berlin". The default is $TZ, or else the host's
-// zone. For periods of an hour or less, the default is UTC.
+// Zone sets the time zone of the periods of [Every], such as "Europe/Berlin". The default is $CRON_TZ, $TZ, or else
+// the host's zone. For periods of an hour or less, the default is UTC.
 func Zone(name string) Option { return func(r *request) { r.Zone = name } }
 
 // Offset makes the periods of [Every] begin this much later, or earlier if it is negative. With "day" and 3*time.Hour,

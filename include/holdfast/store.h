@@ -136,6 +136,11 @@
  *     None is driven, and the first has the earliest deadline. The attempts are the first of their claims, do not
  *     queue, and are for mutexes that are not fair and have no `once`. The store may refuse them all without a holder,
  *     and the core then asks for each name with begin().
+ *
+ *  A host chooses a job's period by its own clock, which may be wrong. A store may ignore this rule.
+ *
+ *  37 If the servers have a clock, the first attempt of a claim with `once` sets `clock_ms` to its time, unless the
+ *     answer is HF_MARKED. An attempt may instead give the time at which its claim came.
  */
 
 #include <holdfast.h>
@@ -318,6 +323,8 @@ struct hf_request {
 
     bool may_stay, stayed; /* attempt: contract 34 */
     bool unconfirmed;      /* attempt: contract 35 */
+
+    int64_t clock_ms; /* attempt: contract 37; since 1970, and initially 0 */
 };
 
 /* The core's services to a store. Valid until close() returns. */

@@ -1,7 +1,7 @@
 # Listed from the bottom up.
 target_sources(holdfast_objects PRIVATE
   values/clock.c values/history.c values/job.c values/turns.c
-  runs/acquire.c runs/edit.c runs/entry.c runs/handle.c runs/past.c runs/period.c runs/record.c runs/release.c
+  runs/acquire.c runs/edit.c runs/entry.c runs/handle.c runs/past.c runs/period.c runs/record.c runs/release.c runs/skew.c
   runs/zone.c
   timetables/pairing.c timetables/time_union.c timetables/timetable.c
   timeline/history.c timeline/records.c timeline/timeline.c

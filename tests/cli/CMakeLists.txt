@@ -162,6 +162,10 @@ if(NOT HF_SANITIZE AND NOT HF_STATIC)
   hf_test_command(NAME cli-jobs-guide COMMAND ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/test_jobs_guide.py
                   TIMEOUT 240 ENV ${env})
 endif()
+if(HF_TEST_REDIS AND NOT HF_SANITIZE AND NOT HF_STATIC)
+  hf_test_command(NAME cli-far-clock COMMAND with_store redis env HF_STORE=@URL@ ${pytest}
+                          ${CMAKE_CURRENT_SOURCE_DIR}/test_wrong_clock.py -k far_clock TIMEOUT 240 ENV ${env})
+endif()
 hf_test_command(NAME cli-watching COMMAND ${pytest} ${watching} TIMEOUT 240 ENV ${env} GUARDS jobs)
 hf_test_command(NAME cli-records COMMAND ${pytest} ${records} TIMEOUT 240 ENV ${env})
 foreach(store redis:HF_TEST_REDIS mysql:MARIADB_FOUND postgresql:POSTGRES_FOUND etcd:HF_TEST_ETCD

@@ -29,6 +29,19 @@ def test_another_default_zone_is_refused(days, when):
     assert run_in(days.at("03-03 03:00"), "Europe/Berlin", NIGHTLY, "-n").out == b"ran\n"
 
 
+def test_the_default_zone_is_that_of_cron(days):
+    def label(when, *options, cron_tz="Europe/Berlin"):
+        env = dict(days.at(when).sandbox.env, TZ="UTC", CRON_TZ=cron_tz)
+        return days.sandbox.run("once", *options, "-c", "echo $HOLDFAST_PERIOD", env=env).out.decode().strip()
+
+    nights = [label(f"03-{day} 03:00", NIGHTLY, "job") for day in (27, 28)]
+    assert nights == ["2027-03-27T02:00:00Z", "2027-03-28T01:00:00Z"]
+    assert label("03-29 00:30", "--every=day", "daily") == "2027-03-29"
+    assert label("03-29 00:30", "--every=day", "--zone=UTC", "given") == "2027-03-28"
+    assert label("03-29 00:30", "--every=day", "unset", cron_tz="") == "2027-03-28"
+    assert label("03-29 00:30", "--every=day", "mistyped", cron_tz="Europe/Berln") == ""
+
+
 def test_a_given_zone_becomes_the_jobs(days):
     assert run_in(days.at("03-01 03:00"), "Europe/Berlin", NIGHTLY).out
     assert run_in(days.at("03-02 04:00"), "Europe/Berlin", NIGHTLY, "--zone=UTC").out

@@ -121,7 +121,7 @@ static int set_cron(hf__calendar *calendar, const char *every, const char *zone,
     memcpy(calendar->every, HF_CRON_EVERY, sizeof HF_CRON_EVERY);
     calendar->length_ms = hf__cron_shortest_ms(&calendar->cron);
     if ((status = check_cron_offset(calendar, err)) != HF_OK ||
-        (status = hf__zone_load(&calendar->zone, zone, err)) != HF_OK)
+        (status = hf__zone_load_for_job(&calendar->zone, zone, err)) != HF_OK)
         return status;
     return hf__cron_check_zone(&calendar->cron, &calendar->zone, err);
 }
@@ -142,7 +142,7 @@ int hf__calendar_new(hf__calendar **calendar, const char *every, const char *zon
         return HF_EINVALID;
     if (offset_ms <= -made->length_ms || offset_ms >= made->length_ms)
         return fail_offset(made, offset_ms, err);
-    return zone != NULL || hf__calendar_is_local(made) ? hf__zone_load(&made->zone, zone, err) : HF_OK;
+    return zone != NULL || hf__calendar_is_local(made) ? hf__zone_load_for_job(&made->zone, zone, err) : HF_OK;
 }
 
 void hf__calendar_free(hf__calendar *calendar)

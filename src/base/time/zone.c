@@ -179,9 +179,8 @@ static int report(int error, const char *name, const char *source, hf_error *err
 }
 
 /* As in the C library, an empty $TZ and a host without a zone mean UTC. On Windows, both mean the system's zone. */
-static int load_local(hf__zone *zone, hf_error *err)
+static int load_local(hf__zone *zone, const char *tz, const char *source, hf_error *err)
 {
-    const char *tz = hf__os_trusted_env("TZ");
     const char *name = tz != NULL ? tz + (tz[0] == ':') : HOST_ZONE;
     int         error = name[0] == '\0' || strcmp(name, HOST_ZONE) == 0 ? hf__os_read_system_zone(&zone->system) : 0;
 
@@ -190,7 +189,7 @@ static int load_local(hf__zone *zone, hf_error *err)
     error = name[0] != '\0' ? load_name(zone, name) : 0;
     if (error == ENOENT && (strcmp(name, HOST_ZONE) == 0 || hf__zone_rule_parse(&zone->rule, name)))
         return HF_OK;
-    return report(error, name, tz != NULL ? " in $TZ" : "", err);
+    return report(error, name, tz != NULL ? source : "", err);
 }
 
 /* A rule needs its dates here. "UTC+2" is two hours west to POSIX, but east to most people. */
@@ -200,12 +199,22 @@ int hf__zone_load(hf__zone *zone, const char *name, hf_error *err)
 
     *zone = (hf__zone){0};
     if (name == NULL || strcasecmp(name, "local") == 0)
-        return load_local(zone, err);
+        return load_local(zone, hf__os_trusted_env("TZ"), " in $TZ", err);
     if (strchr(name, ',') != NULL ? hf__zone_rule_parse(&rule, name) : hf__zone_rule_parse_offset(&rule, name)) {
         zone->rule = rule;
         return HF_OK;
     }
     return report(load_name(zone, name), name, "", err);
+}
+
+int hf__zone_load_for_job(hf__zone *zone, const char *name, hf_error *err)
+{
+    const char *cron_tz = name == NULL ? hf__os_trusted_env("CRON_TZ") : NULL;
+
+    if (cron_tz == NULL || cron_tz[0] == '\0')
+        return hf__zone_load(zone, name, err);
+    *zone = (hf__zone){0};
+    return load_local(zone, cron_tz, " in $CRON_TZ", err);
 }
 
 void hf__zone_finish(hf__zone *zone)

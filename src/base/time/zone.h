@@ -21,6 +21,9 @@ typedef struct hf__zone {
 int  hf__zone_load(hf__zone *zone, const char *name, hf_error *err);
 void hf__zone_finish(hf__zone *zone);
 
+/* The same, but NULL is $CRON_TZ if that is set. Cron then starts the job by that zone. */
+int hf__zone_load_for_job(hf__zone *zone, const char *name, hf_error *err);
+
 /* Whether both were loaded from the same data. A zone of the system equals no other. */
 bool hf__zone_equal(const hf__zone *a, const hf__zone *b);
 

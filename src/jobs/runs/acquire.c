@@ -15,6 +15,7 @@
 #include "jobs/runs/past.h"
 #include "jobs/runs/period.h"
 #include "jobs/runs/record.h"
+#include "jobs/runs/skew.h"
 #include "jobs/runs/zone.h"
 
 #define JOB_ROUND_TRIPS 8 /* the most that a store needs for a job's record and its confirmation */
@@ -239,15 +240,24 @@ static bool period_is_stale(hf__acquire *a, int64_t now_us)
     return true;
 }
 
+static int on_period_granted(hf__acquire *a, int64_t now_us)
+{
+    if (hf__job_skew_check(job_of(a), a->held, now_us, &a->err) != HF_OK) {
+        a->status = a->err.status;
+        return hf__claim_give_up(a, now_us);
+    }
+    if (period_is_stale(a, now_us))
+        return hf__claim_give_up(a, now_us);
+    return hf__claim_activate(a, &a->request.verdict, on_period_held, now_us);
+}
+
 static int on_granted(hf__acquire *a, int64_t now_us)
 {
     a->needs_undo = true;
     if (a->lock->client->closed)
         return hf__claim_on_closed(a, now_us);
-    if (a->partner == NULL && period_is_stale(a, now_us))
-        return hf__claim_give_up(a, now_us);
     if (a->partner == NULL)
-        return hf__claim_activate(a, &a->request.verdict, on_period_held, now_us);
+        return on_period_granted(a, now_us);
     if (hf__claim_lease_is_short(a))
         return hf__claim_send_final_attempt(a, now_us);
     job_of(a)->verdict = a->request.verdict;
@@ -270,6 +280,8 @@ static int on_attempt_reply(hf__acquire *a, int64_t now_us)
     const hf_request *request = &a->request;
 
     a->far_back = false;
+    if (a->partner == NULL)
+        hf__job_skew_note(job_of(a), request, now_us);
     if (is_probing(a) && probe_has_answer(a))
         return on_probe_answer(a, now_us);
     if (request->status == HF_OK && request->verdict.answer == HF_GRANTED)

@@ -52,6 +52,8 @@ typedef struct hf__job_acquire {
     hf_claim               claim;     /* the confirmation's copy, because a renewal may run beside it */
     int64_t                sent_us;   /* of the confirmation */
     int64_t                called_ms; /* since 1970 */
+    bool                   knows_store_clock;
+    int64_t                store_boot_ms; /* the store's time at which hf__now_us() was 0; see skew.h */
     hf__job_probe          probe;
 } hf__job_acquire;
 

@@ -108,8 +108,8 @@ export interface OnceOptions extends LockOptions {
    */
   every?: string;
   /**
-   * The time zone of the periods, such as `Europe/Berlin`. The default is `$TZ`, or else the host's zone. For periods
-   * of an hour or less, the default is UTC.
+   * The time zone of the periods, such as `Europe/Berlin`. The default is `$CRON_TZ`, `$TZ`, or else the host's zone.
+   * For periods of an hour or less, the default is UTC.
    */
   zone?: string;
   /**

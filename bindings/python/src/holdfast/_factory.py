@@ -260,7 +260,7 @@ class Factory:
                 "month", "quarter", "year", or a duration such as "15m" or 900. A call belongs to the period in which it
                 begins, however long it waits. Runs of different periods never overlap.
             zone: The time zone of the periods, as a name such as "Europe/Berlin" or as a `ZoneInfo`. The default is
-                $TZ, or else the host's zone. For a length of an hour or less, the default is UTC.
+                $CRON_TZ, $TZ, or else the host's zone. For a length of an hour or less, the default is UTC.
             offset: Moves the start of each period. A cron expression needs none. With `every="day"` and
                 `offset=3 * 3600`, each period lasts from 03:00 to 03:00.
             period: The label of the period to run, such as "2026-03-29"; see `Job.period`. Use it to make up a period

@@ -268,6 +268,15 @@ void hf__attempt_parse_failure(hf__operation *op, const redisReply *reply)
     }
 }
 
+/* Contract 37. A fence that is a time shows if the clock was set back since the client has read it. */
+static void tell_time(const hf__operation *op)
+{
+    int64_t now_us = hf__now_us() + hf__multiplexer_offset_us(op->routed.node->mux);
+    int64_t fence = op->store->config.fence_plain_counter ? 0 : op->request->verdict.fence;
+
+    op->request->clock_ms = (fence > SERVER_TIME_US * HF_US_PER_MS ? MIN(now_us, fence) : now_us) / HF_US_PER_MS;
+}
+
 static void on_reply(hf__operation *op, const redisReply *reply)
 {
     hf_request             *request = op->request;
@@ -288,6 +297,8 @@ static void on_reply(hf__operation *op, const redisReply *reply)
     } else {
         hf__attempt_parse_failure(op, reply);
     }
+    if (request->claim->once != NULL)
+        tell_time(op);
     hf__attempt_fail_if_repeated(op);
 }
 

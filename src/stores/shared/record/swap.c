@@ -282,6 +282,7 @@ static int run_attempt(swap *s)
         return time_out(s, "in this client's own queue");
     status = run(s);
     hf__fair_mutex_unlock(&s->name->attempts);
+    s->request->clock_ms = s->change.at.likely_us / HF_US_PER_MS;
     if (status == HF_OK && verdict->answer == HF_REFUSED)
         claim->mark = s->change.polls ? -s->change.since_ms : hf__after_ms(s->change.at.now_us, verdict->again_ms);
     else if (status == HF_OK && claim->mark < 0)

@@ -684,6 +684,14 @@ static void unregister_unless_queued(attempt_state *op)
         hf__db_waiters_remove(&op->db->waiters, op->db->base.env, &op->claim->id);
 }
 
+/* Contract 37. A ticket is the time of its claim, or above. It shows if the clock was set back since the last read. */
+static void tell_time(const attempt_state *op)
+{
+    int64_t now_us = hf__db_clock_us(&op->db->base), ticket = op->request->verdict.fence;
+
+    op->request->clock_ms = (ticket > 0 ? MIN(now_us, ticket) : now_us) / HF_US_PER_MS;
+}
+
 /* A woken waiter gets a connection before new claims. */
 static hf__pool_wish wish_of(const attempt_state *op)
 {
@@ -734,6 +742,7 @@ int hf__db_attempt(hf__db *db, hf_request *request)
     hf__sql_mark_clear(&op.mark);
     hf__queue_free(&op.q.queue);
     unregister_unless_queued(&op);
+    tell_time(&op);
     return op.status;
 }
 
@@ -807,6 +816,7 @@ hf__db_progress hf__db_attempt_settle(hf__db *db, hf_request *request, const hf_
     if (op.status == HF_OK && marked)
         op.status = answer_marked(&op);
     unregister_unless_queued(&op);
+    tell_time(&op);
     request->status = op.status;
     return HF__DB_ATTEMPT_SETTLED;
 }
