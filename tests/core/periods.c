@@ -250,7 +250,7 @@ static void a_waiter_that_outlasts_the_mark_does_not_run(void **state)
     hf_lock *first = must_job(hooked.other, LONG_LEASE), *lock = must_job(hooked.client, NULL);
 
     must_acquire(first, HF_NOWAIT);
-    start(lock, HF_FOREVER);
+    start(lock, 60 * MINUTE_MS);
     hooked_pass(10 * MINUTE_MS);
     assert_int_equal(outcome, PENDING);
     hooked.hook = fail_all;
@@ -271,7 +271,7 @@ static void a_fixed_lease_begins_with_the_grant(void **state)
     hf_lock *lock = must_job(hooked.client, HF_OPTIONS(.lease_ms = 9000));
 
     must_acquire(plain, HF_NOWAIT);
-    start(lock, HF_FOREVER);
+    start(lock, 60 * MINUTE_MS);
     hooked_pass(10 * MINUTE_MS);
     hf_free(plain);
     hooked_pass(0);

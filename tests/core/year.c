@@ -91,7 +91,7 @@ static void begin_call(const struct tm *local)
     *c = (call){.host = year.host, .day = local->tm_yday};
     strftime(c->date, sizeof c->date, "%Y-%m-%d", local);
     assert_status(HF_OK, hf_once(&c->lock, year.clients[c->host], year.schedule->title, once, NULL, NULL));
-    assert_status(HF_OK, hf_acquire_start(c->lock, HF_FOREVER, on_acquired, c));
+    assert_status(HF_OK, hf_acquire_start(c->lock, 48 * HOUR_S * 1000, on_acquired, c));
 }
 
 static void end_run(call *c)
