@@ -25,7 +25,8 @@
  *  - Without a fixed lease, a lease of 30 s is renewed every 10 s while the owning thread lives (the "watchdog").
  *  - When a grant is lost, the holder is notified by its local deadline at the latest.
  *  - Each blocking call returns within its wait plus one server timeout, whatever the server does. Only hf_open(), the
- *    listings, latches, hf_break() and hf_check() go on for as long as each reply comes within that timeout.
+ *    listings, latches, hf_break() and hf_check() go on for as long as each reply comes within that timeout. So do
+ *    the calls of a periodic job, for at most ten timeouts.
  *
  *
  * CAVEATS, AND WHAT TO DO ABOUT THEM

@@ -139,8 +139,12 @@
  *
  *  A host chooses a job's period by its own clock, which may be wrong. A store may ignore this rule.
  *
+ *  Periodic jobs check their host's clock, and take some claims only for their marks. A store may ignore these rules.
+ *
  *  37 If the servers have a clock, the first attempt of a claim with `once` sets `clock_ms` to its time, unless the
  *     answer is HF_MARKED. An attempt may instead give the time at which its claim came.
+ *  38 If it grants an attempt with `momentary`, a store may end the claim in the same step, and set `released`. No copy
+ *     of an attempt may then bring the claim back. The grant counts as in contract 16, but needs no fence.
  */
 
 #include <holdfast.h>
@@ -325,6 +329,8 @@ struct hf_request {
     bool unconfirmed;      /* attempt: contract 35 */
 
     int64_t clock_ms; /* attempt: contract 37; since 1970, and initially 0 */
+
+    bool momentary, released; /* attempt: contract 38 */
 };
 
 /* The core's services to a store. Valid until close() returns. */

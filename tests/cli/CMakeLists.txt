@@ -19,7 +19,8 @@ endif()
 set(pytest ${HF_PYTHON} -B -m pytest -q -rA -s -p no:cacheprovider)
 set(env HOLDFAST=$<TARGET_FILE:holdfast_cli> HF_TEST_PYTHON=${HF_PYTHON})
 set(parts exit_codes kill loss terminal admin once every tokens stamps run_options times named_store hosts
-          periods leaders descendants nested_readers store_file force paused_waiter leftovers notify forget local_file)
+          periods leaders descendants nested_readers store_file force paused_waiter leftovers notify forget local_file
+          job_requests)
 if(JANSSON_FOUND)
   list(APPEND parts serve self_test)
 endif()
@@ -96,6 +97,7 @@ foreach(store redis:HF_TEST_REDIS mysql:MARIADB_FOUND postgresql:POSTGRES_FOUND 
                             ${CMAKE_CURRENT_SOURCE_DIR}/test_periods.py ${CMAKE_CURRENT_SOURCE_DIR}/test_leaders.py
                             ${CMAKE_CURRENT_SOURCE_DIR}/test_nested_readers.py ${CMAKE_CURRENT_SOURCE_DIR}/test_force.py
                             ${CMAKE_CURRENT_SOURCE_DIR}/test_leftovers.py ${CMAKE_CURRENT_SOURCE_DIR}/test_forget.py
+                            ${CMAKE_CURRENT_SOURCE_DIR}/test_job_requests.py
                     TIMEOUT 400 ENV ${env} LONG)
   endif()
 endforeach()

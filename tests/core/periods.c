@@ -190,6 +190,28 @@ static void a_distant_store_gets_the_records_later(void **state)
     hf_free(lock);
 }
 
+static void answer_slowly(hf_request *request)
+{
+    hooked_execute(request);
+    hooked_jump(1500); /* within the server timeout */
+}
+
+static void each_request_has_a_server_timeout_of_its_own(void **state)
+{
+    (void)state;
+    hf_lock *lock = must_job(hooked.client, NULL);
+    hf_error err;
+
+    next_minute();
+    hooked.hook = answer_slowly;
+    assert_status_err(HF_OK, hf_acquire(lock, HF_NOWAIT, NULL, &err), &err);
+    assert_status_err(HF_OK, hf_complete(lock, NULL, 0, &err), &err);
+    hooked.hook = hooked_execute;
+    hooked_pass(5000);
+    assert_status(HF_DONE, run_elsewhere());
+    hf_free(lock);
+}
+
 static void a_failed_acquire_uses_no_try(void **state)
 {
     (void)state;
@@ -644,6 +666,7 @@ int main(void)
         HOOKED_TEST(independent_requests_share_a_round_trip),
         HOOKED_TEST(a_reply_after_the_timeout_ends_the_acquire),
         HOOKED_TEST(a_distant_store_gets_the_records_later),
+        HOOKED_TEST(each_request_has_a_server_timeout_of_its_own),
         HOOKED_TEST(a_failed_acquire_uses_no_try),
         HOOKED_TEST(a_wait_for_the_name_uses_no_try),
         HOOKED_TEST(a_period_that_expires_during_the_wait_is_looked_at_again),

@@ -69,6 +69,7 @@ typedef struct hf__held_grant {
     bool                    detaching;      /* the request of hf_detach() is in flight */
     bool                    derived;        /* an extension's, on another name: no levels and no stats */
     bool                    optional;       /* no caller hears of a failure to write its mark */
+    bool                    momentary;      /* it is released as soon as it is granted: contract 38 */
     int                     votes;          /* the number of servers that granted it */
     bool                    in_local_queue; /* counted in its local queue's live_grants */
     size_t                  key_len;

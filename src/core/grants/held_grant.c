@@ -215,6 +215,7 @@ void hf__held_grant_fill_attempt(hf__held_grant *held, hf_request *request, int6
     request->verb = HF_VERB_ATTEMPT;
     request->claim = &held->claim;
     request->deadline_us = deadline_us;
+    request->momentary = held->momentary;
     if (hf__client_can(client, HF_CAP_LATE))
         request->not_after_us = client->store->ops->clock_us(client->store) + (deadline_us - now_us);
     hf__held_grant_note_request(held, held->claim.lease_ms, deadline_us);

@@ -156,7 +156,7 @@ static void handle_attempt(const hf__release_retry *retry, int64_t now_us)
         return;
     }
     held->retries = 0;
-    if (held->once->on_settled(held, &retry->request))
+    if (held->once->on_settled(held, &retry->request) || retry->request.released)
         remove_pending(held->client, held);
     else
         schedule_retry(held, now_us);

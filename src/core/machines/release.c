@@ -300,10 +300,11 @@ static int fail_unsent(hf_request *request)
 }
 
 /* Under the mutex, after the release of the handle's own name. If that has found a loss, the partner is not marked
- * done. */
+ * done. If the store has answered, the partner gets a server timeout of its own. */
 static void turn_to_partner(hf__release *release)
 {
     hf__held_grant *partner = release->partner;
+    int64_t         now_us = hf__now_us(), deadline_us = release->request.deadline_us;
 
     release->held = partner;
     release->partner = NULL;
@@ -312,7 +313,9 @@ static void turn_to_partner(hf__release *release)
         free(partner->once->result);
         partner->once->result = NULL;
     }
-    hf__held_grant_fill_release(partner, &release->request, release->request.deadline_us);
+    if (release->request.status == HF_OK && now_us <= deadline_us)
+        deadline_us = hf__after_ms(now_us, partner->client->server_timeout_ms);
+    hf__held_grant_fill_release(partner, &release->request, deadline_us);
 }
 
 /* Under the mutex. Only the mark decides the outcome of a completion. */
@@ -327,7 +330,7 @@ static void settle(hf__release *release, hf_error *err)
     apply_reply(release, hf__now_us());
 }
 
-/* Under the mutex. Takes a reply, and returns true if another request follows. All of them share one deadline. */
+/* Under the mutex. Takes a reply, and returns true if another request follows. */
 static bool advance(hf__release *release, hf_error *err)
 {
     hf_request *request = &release->request;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* A job claims its period, probes for earlier runs, claims its name, checks its zone, writes its record, and confirms
- * its period. Each function that returns an int is a step, as in claim_steps.h. */
+/* A job claims its period, probes for earlier runs, claims its name, checks its zone, writes its record, and may
+ * confirm its period. Each function that returns an int is a step, as in claim_steps.h. */
 #include "jobs/runs/acquire.h"
 
 #include <sys/param.h>
@@ -19,6 +19,7 @@
 #include "jobs/runs/zone.h"
 
 #define JOB_ROUND_TRIPS 8 /* the most that a store needs for a job's record and its confirmation */
+#define JOB_TIMEOUTS 10   /* the most server timeouts by which an acquire outlasts its wait */
 
 static hf__job_acquire *job_of(const hf__acquire *a)
 {
@@ -72,6 +73,16 @@ static int send_confirmation(hf__acquire *a, int64_t now_us)
     return HF__NEXT_SEND;
 }
 
+/* A record for which there was no time is left to the renewer only now, so that it does not compete with the acquire
+ * for a connection. */
+static int begin_run(hf__acquire *a, int64_t now_us)
+{
+    if (a->lock->client->closed)
+        return hf__claim_on_closed(a, now_us);
+    hf__job_acquire_record(job_of(a), &a->request, hf__claim_request_deadline(a, now_us), true);
+    return hf__claim_activate(a, &job_of(a)->verdict, hf__claim_succeed, now_us);
+}
+
 /* The record is written. Its release, the entry in the history and the confirmation do not depend on each other. */
 static int send_rest_together(hf__acquire *a, int64_t now_us)
 {
@@ -79,8 +90,11 @@ static int send_rest_together(hf__acquire *a, int64_t now_us)
 
     a->request.deadline_us = hf__job_acquire_optional_deadline(job, a->request.deadline_us, now_us);
     a->beside = hf__job_record_put_beside(a->lock, job->record, &a->request);
-    if (hf__job_acquire_record(job, &a->request, hf__claim_request_deadline(a, now_us), false))
+    if (hf__job_acquire_record(job, &a->request, hf__claim_request_deadline(a, now_us), false)) {
+        if (!job->must_confirm)
+            return HF__NEXT_SEND;
         hf__job_record_put_beside(a->lock, job->record, &a->request);
+    }
     job->record = NULL;
     return send_confirmation(a, now_us);
 }
@@ -97,6 +111,8 @@ static int continue_with_name(hf__acquire *a, int64_t now_us)
         return on_period_lost(a, now_us);
     if (!time_is_short(a, now_us) && hf__job_acquire_record(job, &a->request, deadline_us, false))
         return HF__NEXT_SEND;
+    if (!job->must_confirm)
+        return begin_run(a, now_us);
     if (now_us >= a->budget_us)
         return hf__claim_out_of_time(a, now_us);
     return send_confirmation(a, now_us);
@@ -122,10 +138,11 @@ static int on_zone_probe_reply(hf__acquire *a, int64_t now_us)
     hf__job_acquire *job = job_of(a);
     hf__held_grant  *probe = job->zone_probe;
     int              answer = a->request.status == HF_OK ? a->request.verdict.answer : HF_REFUSED;
+    bool             is_held = answer == HF_GRANTED && !a->request.released;
     bool             has_failed = a->request.status != HF_OK && !probe_has_answer(a);
 
     job->zone_probe = NULL;
-    if (answer == HF_GRANTED && now_us < a->budget_us) {
+    if (is_held && now_us < a->budget_us) {
         job->knows_zone = true;
         job->record = probe;
         hf__held_grant_fill_release(probe, &a->request, hf__claim_request_deadline(a, now_us));
@@ -133,7 +150,7 @@ static int on_zone_probe_reply(hf__acquire *a, int64_t now_us)
     }
     if (has_failed)
         probe->not_after_us = a->request.not_after_us;
-    if (has_failed || answer == HF_GRANTED || a->request.unanswered)
+    if (has_failed || is_held || a->request.unanswered)
         hf__pending_release_add_unsent(probe, 0, now_us);
     else
         hf__held_grant_unref(probe);
@@ -145,26 +162,20 @@ static int on_zone_probe_reply(hf__acquire *a, int64_t now_us)
     return continue_with_name(a, now_us);
 }
 
-/* After a failed confirmation, the name's next attempt leads to another one. A record for which there was no time is
- * left to the renewer only after the confirmation, so that the two do not compete for a connection. */
+/* After a failed confirmation, the name's next attempt leads to another one. */
 static int on_confirmation(hf__acquire *a, int64_t now_us)
 {
-    hf__job_acquire *job = job_of(a);
-
-    hf__job_records_on_replies(a->lock);
-    a->beside = NULL;
-    if (!hf__job_acquire_confirmed(job, a->partner, &a->request, now_us))
+    if (!hf__job_acquire_confirmed(job_of(a), a->partner, &a->request, now_us))
         return a->request.status < 0 ? hf__claim_on_failed(a, now_us) : on_period_lost(a, now_us);
-    if (a->lock->client->closed)
-        return hf__claim_on_closed(a, now_us);
-    hf__job_acquire_record(job, &a->request, hf__claim_request_deadline(a, now_us), true);
-    return hf__claim_activate(a, &job->verdict, hf__claim_succeed, now_us);
+    return begin_run(a, now_us);
 }
 
 static int on_reply_with_name(hf__acquire *a, int64_t now_us)
 {
     hf__job_acquire *job = job_of(a);
 
+    hf__job_records_on_replies(a->lock);
+    a->beside = NULL;
     if (job->zone_probe != NULL)
         return on_zone_probe_reply(a, now_us);
     if (job->record == NULL)
@@ -201,10 +212,11 @@ static int next_claim(hf__acquire *a, int64_t now_us)
                            now_us);
 }
 
-/* The confirmation will count the try. */
+/* The confirmation counts a try that is not counted yet, and asks for the whole lease. */
 static int on_period_held(hf__acquire *a, int64_t now_us)
 {
     a->partner = hf__held_grant_ref(a->held);
+    job_of(a)->must_confirm = a->held->once->terms.counted != a->lock->terms.counted || hf__claim_lease_is_short(a);
     a->held->once->terms.counted = a->lock->terms.counted;
     hf__job_edit_begin(job_of(a));
     hf__job_past_begin(job_of(a));
@@ -216,7 +228,7 @@ static int on_probe_answer(hf__acquire *a, int64_t now_us)
     hf__job_acquire *job = job_of(a);
     bool             is_marked = a->request.status == HF_OK && a->request.verdict.answer == HF_MARKED;
 
-    a->needs_undo = !is_marked || a->held->not_after_us != 0 || a->request.unanswered;
+    a->needs_undo = !(is_marked || a->request.released) || a->held->not_after_us != 0 || a->request.unanswered;
     if (!is_marked)
         a->mark = (hf__mark){.result = a->mark.result};
     int status = hf__job_past_is_searched(job) ? hf__job_past_take(job, &a->mark, a->request.status != HF_OK, &a->err)
@@ -251,6 +263,13 @@ static int on_period_granted(hf__acquire *a, int64_t now_us)
     return hf__claim_activate(a, &a->request.verdict, on_period_held, now_us);
 }
 
+/* During a wait for the name, the claim on the period may have been broken. */
+static bool has_waited_with_period(const hf__acquire *a, int64_t now_us)
+{
+    return a->refused || a->failures > 0 ||
+           now_us > hf__after_ms(a->partner->granted_us, a->lock->client->server_timeout_ms);
+}
+
 static int on_granted(hf__acquire *a, int64_t now_us)
 {
     a->needs_undo = true;
@@ -261,6 +280,7 @@ static int on_granted(hf__acquire *a, int64_t now_us)
     if (hf__claim_lease_is_short(a))
         return hf__claim_send_final_attempt(a, now_us);
     job_of(a)->verdict = a->request.verdict;
+    job_of(a)->must_confirm |= has_waited_with_period(a, now_us);
     a->place_until_us = 0;
     return continue_with_name(a, now_us);
 }
@@ -312,8 +332,20 @@ int hf__job_acquire_begin(hf__acquire *a, int64_t now_us)
     return hf__claim_begin(a, hf__job_acquire_claim(job_of(a), now_us), now_us);
 }
 
+/* A job needs several requests in a row. So each reply that comes in time gives the next one a whole server timeout. */
+static void extend_budget(hf__acquire *a, int64_t now_us)
+{
+    int64_t timeout_ms = a->lock->client->server_timeout_ms;
+    int64_t budget_us = MIN(hf__after_ms(now_us, timeout_ms), hf__after_ms(a->until_us, JOB_TIMEOUTS * timeout_ms));
+
+    if (a->request.status != HF_OK || now_us > a->request.deadline_us || hf__claim_is_cancelled(a))
+        return;
+    a->budget_us = MAX(a->budget_us, a->bounds.until_us != 0 ? MIN(budget_us, a->bounds.until_us) : budget_us);
+}
+
 int hf__job_acquire_on_reply(hf__acquire *a, int64_t now_us)
 {
+    extend_budget(a, now_us);
     if (a->phase == HF__PHASE_UNDO)
         return on_undo_reply(a, now_us);
     return a->phase == HF__PHASE_EXTENSION ? on_reply_with_name(a, now_us) : on_attempt_reply(a, now_us);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The two requests that write a record, or an entry of the history. */
+/* The requests that write a record, or an entry of the history. */
 #include "jobs/runs/record.h"
 
 #include <stdlib.h>
@@ -45,6 +45,7 @@ static hf__held_grant *record_new(hf_lock *lock, const char *prefix, const hf__p
         return NULL;
     }
     record->once->on_settled = on_written_by_renewer;
+    record->momentary = true;
     record->claim.fair = false;
     if (record->claim.lease_ms > HF_JOB_RECORD_LEASE_MS)
         record->claim.lease_ms = HF_JOB_RECORD_LEASE_MS;
@@ -91,6 +92,7 @@ hf__held_grant *hf__job_probe_new(hf_lock *lock, const char *name, bool is_of_pe
         memcpy(terms.digest, lock->terms.digest, sizeof terms.digest);
     if ((held = hf__held_grant_new_derived(lock, name, &terms, lock->note)) == NULL)
         return NULL;
+    held->momentary = !is_of_period;
     held->claim.fair = false;
     held->claim.lease_ms = MIN(held->claim.lease_ms, PROBE_LEASE_MS);
     return held;
@@ -127,7 +129,7 @@ hf__held_grant *hf__job_record_on_reply(hf__held_grant *record, hf_request *requ
             hf__pending_release_add_attempt(record, now_us);
             return NULL;
         }
-        if (hf__job_entry_on_attempt(record, request)) {
+        if (hf__job_entry_on_attempt(record, request) || request->released) {
             hf__held_grant_unref(record);
             return NULL;
         }

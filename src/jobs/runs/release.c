@@ -42,7 +42,7 @@ void hf__job_on_end(hf__release *release, int64_t now_us)
         run->max_hold_ms = release->lock->max_hold_ms;
 }
 
-/* A job's record takes up to three times as long as the two requests before it. */
+/* A job's record takes up to three times as long as the request before it. */
 static bool time_is_short(const hf__release *release)
 {
     return hf__ms_until(release->request.deadline_us, hf__now_us()) < release->lock->client->server_timeout_ms / 4 * 3;

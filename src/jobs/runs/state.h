@@ -45,13 +45,14 @@ typedef struct hf__job_acquire {
     hf__held_grant        *zone_probe; /* being sent; see zone.h */
     bool                   knows_zone;
     bool                   recorded;
-    bool                   restart;   /* the period's grant has ended: undo both claims, and begin again */
-    int64_t                end_us;    /* of the period */
-    int64_t                undone_us; /* the period was not done at this time */
-    hf_verdict             verdict;   /* that granted the name */
-    hf_claim               claim;     /* the confirmation's copy, because a renewal may run beside it */
-    int64_t                sent_us;   /* of the confirmation */
-    int64_t                called_ms; /* since 1970 */
+    bool                   must_confirm; /* the period, once the name is granted */
+    bool                   restart;      /* the period's grant has ended: undo both claims, and begin again */
+    int64_t                end_us;       /* of the period */
+    int64_t                undone_us;    /* the period was not done at this time */
+    hf_verdict             verdict;      /* that granted the name */
+    hf_claim               claim;        /* the confirmation's copy, because a renewal may run beside it */
+    int64_t                sent_us;      /* of the confirmation */
+    int64_t                called_ms;    /* since 1970 */
     bool                   knows_store_clock;
     int64_t                store_boot_ms; /* the store's time at which hf__now_us() was 0; see skew.h */
     hf__job_probe          probe;

@@ -11,8 +11,8 @@
  *
  * The records of all jobs sort together, so a list of jobs passes over no other marks.
  *
- * An acquire takes the period, then NAME, writes the record, and confirms the period. No caller waits for a period
- * while it holds NAME. A release frees NAME, then completes or frees the period, and records a success.
+ * An acquire takes the period, then NAME, writes the record, and may confirm the period. No caller waits for a
+ * period while it holds NAME. A release frees NAME, then completes or frees the period, and records a success.
  */
 #ifndef HF_JOBS_JOB_H
 #define HF_JOBS_JOB_H

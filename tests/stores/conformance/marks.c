@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Marks: contracts 15 to 18, 22, 23, 29 and 30. */
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/id.h"
@@ -509,6 +510,25 @@ static void a_marked_waiter_does_not_stay(suite_state *s)
     assert_int_equal(again.verdict.answer, HF_MARKED);
 }
 
+static void a_momentary_grant_counts_and_leaves_the_name_free(suite_state *s)
+{
+    const char *name = fresh_name();
+
+    for (int tries = 1; tries <= 2; tries++) {
+        hf_claim claim = claim_once(name, &request_x);
+        for (int copy = 0; copy < 2; copy++) {
+            hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = &claim, .marked = on_marked, .momentary = true};
+            must_succeed(s->a, &request);
+            assert_int_equal(request.verdict.answer, HF_GRANTED);
+            assert_int_equal(request.tries, tries);
+            assert_true(request.clock_ms == 0 || llabs(request.clock_ms - hf__wall_us() / HF_US_PER_MS) < KEEP_MS);
+            assert_holds(s->b, name, !request.released, 0);
+        }
+        release(s->a, &claim);
+    }
+    expect(HF_MARKED, s->b, name, &request_y);
+}
+
 const suite_entry suite_marks[] = {
     {"15: a done mark answers with its result", a_done_mark_answers_with_its_result, false, HF_CAP_ONCE},
     {"15: a marked waiter leaves the queue", a_marked_waiter_leaves_the_queue, false, HF_CAP_ONCE},
@@ -543,5 +563,7 @@ const suite_entry suite_marks[] = {
      HF_CAP_TRIES},
     {"15: a store without marks says why", a_store_without_marks_says_why, false, 0},
     {"34 a waiter that a mark refuses does not stay", a_marked_waiter_does_not_stay, false, HF_CAP_ONCE},
+    {"37, 38: a momentary grant counts, and leaves the name free", a_momentary_grant_counts_and_leaves_the_name_free,
+     false, HF_CAP_TRIES},
     {NULL, NULL, false, 0},
 };

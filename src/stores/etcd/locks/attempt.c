@@ -314,12 +314,54 @@ static int run_round(attempt *a)
     return status == HF_OK ? decide(a) : status;
 }
 
+static int read_without_claim(attempt *a)
+{
+    hf__etcd_op *op = a->op;
+    int          status;
+
+    hf__etcd_get_range(&op->call.request, HF__THEN, &(hf__etcd_range){.prefix = a->prefix.text});
+    hf__etcd_get(&op->call.request, HF__THEN, a->mark.key.text);
+    if ((status = hf__etcd_commit(op)) != HF_OK)
+        return status;
+    hf__bytes reply = op->call.reply, range = hf__etcd_next_range(&reply);
+    hf__etcd_mark_read(&a->mark, hf__etcd_next_get(&reply));
+    return hf__etcd_queue_read(&op->queue, range, a->prefix.text) ? HF_OK : hf__etcd_no_memory(op);
+}
+
+/* Contract 38. On a free name, such a claim needs no key. Returns AGAIN if it must join after all. */
+static int grant_for_a_moment(attempt *a)
+{
+    hf_request            *request = a->request;
+    int                    status = read_without_claim(a);
+    const hf__stored_mark *mark = a->mark.modified != 0 ? &a->mark.stored : NULL;
+    bool                   written = true;
+
+    if (status != HF_OK)
+        return status;
+    if (a->op->queue.count > 0 || hf__etcd_is_overdue(a->op, &a->mark.value))
+        return AGAIN;
+    if (hf__etcd_mark_answers(&a->mark, request, true)) {
+        request->verdict.answer = HF_MARKED;
+        return HF_OK;
+    }
+    if (hf__mark_must_count(mark, request->claim))
+        status = hf__etcd_count_keyless_try(a->op, request->claim, a->prefix.text, &a->mark, &written);
+    if (status != HF_OK || !written)
+        return status != HF_OK ? status : AGAIN;
+    request->tries = hf__mark_tries_with(mark, request->claim);
+    request->verdict = (hf_verdict){.answer = HF_GRANTED, .lease_ms = request->claim->lease_ms};
+    request->released = true;
+    return HF_OK;
+}
+
 static int run_rounds(attempt *a)
 {
     int status;
 
     if (a->claim != NULL && a->claim->value.state == HF__ETCD_KEPT)
         return hf__fail(a->op->call.err, HF_CANCELLED, "the claim has been released");
+    if (a->claim == NULL && a->request->momentary && (status = grant_for_a_moment(a)) != AGAIN)
+        return status;
     do {
         status = run_round(a);
         a->tentative = false;

@@ -112,6 +112,27 @@ int hf__etcd_count_try(hf__etcd_op *op, const hf_claim *requested, hf__etcd_clai
     return HF_OK;
 }
 
+int hf__etcd_count_keyless_try(hf__etcd_op *op, const hf_claim *requested, const char *prefix,
+                               const hf__etcd_mark *mark, bool *written)
+{
+    hf__etcd_value value = try_of(op, requested, hf__mark_tries_with(stored(mark), requested));
+    hf__etcd_lease lease;
+    int            status;
+
+    do {
+        if ((status = hf__etcd_shared_lease(op, value.lease_ms, &lease)) != HF_OK)
+            return status;
+        hf__etcd_if_modified(&op->call.request, mark->key.text, mark->modified);
+        hf__etcd_if_empty(&op->call.request, prefix);
+        add_put(op, mark->key.text, &lease, value);
+        status = hf__etcd_commit(op);
+    } while (hf__etcd_lease_was_gone(op, status));
+    *written = hf__etcd_succeeded(op->call.reply);
+    if (*written)
+        delete_later(op, mark->key.text, hf__etcd_revision(op->call.reply), value.lease_ms);
+    return status;
+}
+
 static int fetch_mark(hf__etcd_op *op, hf__etcd_mark *mark)
 {
     int status;

@@ -154,13 +154,20 @@ static int refuse(hf__txn *txn, hf_request *request, const hf__place *place)
     return read_holder(txn, first_live(&txn->queue), &verdict->holder);
 }
 
-static int grant(hf__txn *txn, hf_request *request, const hf__place *place, const hf__stored_mark *mark)
+/* Contract 38. With another claim in the queue, the release has a waiter to wake. */
+static bool ends_at_once(const hf__txn *txn, const hf_request *request, const hf__place *place)
+{
+    return request->momentary && place->fresh && txn->queue.count == 1;
+}
+
+static int grant(hf__txn *txn, hf_request *request, hf__place *place, const hf__stored_mark *mark)
 {
     request->verdict.answer = HF_GRANTED;
     request->verdict.fence = place->ticket;
     request->verdict.lease_ms = left_ms(txn, place);
     request->tries = hf__mark_tries_with(mark, request->claim);
-    return hf__mark_must_count(mark, request->claim) ? hf__txn_write_mark(txn, request) : HF_OK;
+    int status = hf__mark_must_count(mark, request->claim) ? hf__txn_write_mark(txn, request) : HF_OK;
+    return status == HF_OK && ends_at_once(txn, request, place) ? hf__txn_remove(txn, place) : status;
 }
 
 /* Contract 15: the claim leaves the queue. */
@@ -265,7 +272,8 @@ int hf__txn_attempt(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes)
         return status;
     if (request->verdict.answer != HF_REFUSED || place == NULL)
         txn->hooks->remove_waiter(txn->owner, claim);
-    if (request->verdict.answer == HF_GRANTED && !place->fresh)
+    request->released = request->verdict.answer == HF_GRANTED && place == NULL;
+    if (request->verdict.answer == HF_GRANTED && place != NULL && !place->fresh)
         wake_successor(txn, place);
     return HF_OK;
 }
