@@ -6,9 +6,10 @@
   run_guide.py HOLDFAST ROOT URL c LIBRARY
 
 Each page runs twice, on SQLite and on Redis, in its own directory and database. Each block starts with an empty store,
-except in the tutorial. Its output must match the ```output block that follows it, where "..." matches any text, or any
-lines if it stands alone. systemd units are checked with systemd-analyze. The commands in units, crontabs and Kubernetes
-YAML are run. A block in any other language fails, unless "<!-- not run: REASON -->" precedes it. HF_CASE selects runs
+but the tutorial's share one, and so do the shell blocks of jobs.md. A block's output must match the ```output block
+that follows it, where "..." matches any text, or any lines if it stands alone.
+systemd units are checked with systemd-analyze. The commands in units, crontabs and Kubernetes YAML are run.
+A block in any other language fails, unless "<!-- not run: REASON -->" precedes it. HF_CASE selects runs
 by name, such as "recipes-redis". The pages in examples/shell run after recipes.md and jobs.md.
 
 The second form runs recipes.md and jobs.md on any store. It leaves out the blocks that need a feature which,
@@ -156,19 +157,25 @@ def case_name(page, on_url):
     return f"{topic}-{SCHEME if on_url else 'embedded'}"
 
 
+def is_followed_in_order(block):
+    page = block.where.partition(":")[0]
+    return page == "guide/tutorial.md" or (page == "guide/jobs.md" and block.language == "sh")
+
+
 def run_page(page, blocks, number, on_url):
     name = case_name(page, on_url)
     sandbox = Sandbox(HOLDFAST, name, URL if ONLY_RECIPES else f"{URL}/{number}", on_url)
-    failures = []
-    for block in blocks:
+    failures, continues = [], False
+    for block in sorted(blocks, key=is_followed_in_order):
         if block.skip_reason:
             continue
         try:
             if block.language not in RUNNERS:
                 raise Failure(f"{block.where}: '{block.language}' is not run, and no reason is given")
             sandbox.forget_programs()
-            if page != "guide/tutorial.md":
+            if not continues:
                 sandbox.empty_store()
+            continues = is_followed_in_order(block)
             sandbox.has_jobs = "--every" in block.text
             RUNNERS[block.language](sandbox, block)
         except Failure as failure:
