@@ -16,6 +16,7 @@
 #include "core/grants/accessors.h"
 #include "core/grants/forced_claim.h"
 #include "core/machines/release.h"
+#include "core/machines/wait_status.h"
 #include "jobs/runs/state.h"
 
 #define RETRY_MS 100
@@ -169,10 +170,12 @@ static int check_and_forget(forget *f, int64_t wait_ms)
     hf__client_lock(lock->client);
     hf__forced_claim_release(lock);
     hf__client_unlock(lock->client);
-    if (wait_ms == HF_FOREVER && lock->extension != NULL)
-        wait_ms = lock->extension->default_wait_ms(lock);
-    f->until_us = hf__after_ms(hf__now_us(), wait_ms);
-    return lock->extension != NULL ? forget_period(f) : forget_name(f);
+    bool waits_for_period = wait_ms == HF_FOREVER && lock->extension != NULL;
+    f->until_us = hf__after_ms(hf__now_us(), waits_for_period ? lock->extension->default_wait_ms(lock) : wait_ms);
+    status = lock->extension != NULL ? forget_period(f) : forget_name(f);
+    if (status == HF_BUSY && waits_for_period)
+        hf__note_period_end(f->err);
+    return status;
 }
 
 /* The retries need an error to look at, also if the caller has none. */

@@ -37,7 +37,7 @@ void hf__note_period_end(hf_error *err)
     size_t len = strlen(err->text);
 
     snprintf(err->text + len, sizeof err->text - len,
-             "; this call's period has ended; to wait longer, give the call a wait of its own");
+             "; this call's period has ended; to wait longer, give the call a finite wait or timeout");
 }
 
 static bool awaits_replicas(const hf__acquire *a)

@@ -212,11 +212,12 @@ static int next_claim(hf__acquire *a, int64_t now_us)
                            now_us);
 }
 
-/* The confirmation counts a try that is not counted yet, and asks for the whole lease. */
+/* The confirmation counts a try that is not counted yet, and lets the whole lease begin with the run. */
 static int on_period_held(hf__acquire *a, int64_t now_us)
 {
     a->partner = hf__held_grant_ref(a->held);
-    job_of(a)->must_confirm = a->held->once->terms.counted != a->lock->terms.counted || hf__claim_lease_is_short(a);
+    job_of(a)->must_confirm =
+        a->held->once->terms.counted != a->lock->terms.counted || hf__claim_lease_is_short(a) || a->held->fixed;
     a->held->once->terms.counted = a->lock->terms.counted;
     hf__job_edit_begin(job_of(a));
     hf__job_past_begin(job_of(a));

@@ -104,7 +104,8 @@ export interface OnceOptions extends LockOptions {
   /**
    * Does the work once in each period. With a cron expression such as `0 3 * * 1-5`, a period lasts from one scheduled
    * time to the next. Otherwise it is `minute`, `hour`, `day`, `week`, `month`, `quarter`, `year`, or a length such as
-   * `15m`. Without `wait` or `period`, a call waits at most until its period ends, and then rejects with `HF_BUSY`.
+   * `15m`. Without a finite `wait` or a `period`, a call waits at most until its period ends. It then rejects with
+   * `HF_BUSY`.
    */
   every?: string;
   /**
