@@ -363,7 +363,7 @@ def test_the_password_of_a_pasted_url_is_shown_nowhere(redis, form):
         done = redis.run(*args)
         assert done.code in (0, 78) and b"127.0.0.1" in done.out and b"s3cret" not in done.out + done.err, done.err
     inner = redis.run("run", "a", "--", HOLDFAST, "ls")
-    assert inner.code == 64 and b"the outer 'holdfast run' keeps" in inner.err, inner.err
+    assert inner.code == 69 and b"the outer 'holdfast run' keeps" in inner.err, inner.err
 
 
 def test_a_wait_on_an_unresponsive_server_exits_with_69(redis):
