@@ -137,8 +137,6 @@
  *     queue, and are for mutexes that are not fair and have no `once`. The store may refuse them all without a holder,
  *     and the core then asks for each name with begin().
  *
- *  A host chooses a job's period by its own clock, which may be wrong. A store may ignore this rule.
- *
  *  Periodic jobs check their host's clock, and take some claims only for their marks. A store may ignore these rules.
  *
  *  37 If the servers have a clock, the first attempt of a claim with `once` sets `clock_ms` to its time, unless the
