@@ -71,7 +71,7 @@ def test_java_examples_are_compiled():
     for page in ["docs/guide/java.md", "examples/java.md", "bindings/java/README.md"]:
         for example in re.findall(r"```java\n(.*?)```", (ROOT / page).read_text(), re.S):
             assert "".join(example.split()) in compiled, example
-    for name in ["Grant", "SpringGuards", "SpringTransactions"]:
+    for name in ["Grant", "Store", "SpringGuards", "SpringTransactions"]:
         source = (ROOT / f"bindings/java/core/src/main/java/holdfast/{name}.java").read_text()
         example = re.findall(r"<pre>\{@code\n(.*?)\}</pre>", source, re.S)[-1]
         assert "".join(re.sub(r"(?m)^ *\*", "", example).split()) in compiled, example
@@ -91,6 +91,13 @@ def test_java_with_spring(run, database, kind):
 @pytest.mark.parametrize("kind", ["redis", "postgresql"])
 def test_java_thread_locks_on_a_server(run, server, kind):
     run("java", f"-Dstore={server(kind)}", *junit("-c", "holdfast.ThreadLockTest"))
+
+
+@slow
+@pytest.mark.parametrize("kind", ["sqlite", "redis", "postgresql"])
+def test_java_asynchronous_crowd_loses_no_update_and_leaves_no_lock(run, server, database, kind):
+    properties = [f"-Dstore={server(kind)}", f"-Durl={database('postgresql').url}"]
+    run("java", *properties, *junit("-c", "AsyncCrowd"))
 
 
 @slow

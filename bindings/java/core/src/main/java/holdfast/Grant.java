@@ -162,4 +162,14 @@ public final class Grant implements AutoCloseable {
     public void close() {
         state.close();
     }
+
+    /**
+     * Like {@link #close}, but does not wait for the store. Cancelling the future does not stop the release.
+     *
+     * @return a future that completes after the release, on a thread as with {@link Store#lockAsync}, or fails with
+     *     {@link HoldfastException.Lost}
+     */
+    public CompletableFuture<Void> closeAsync() {
+        return state.closeAsync();
+    }
 }

@@ -13,6 +13,9 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
 
 /**
  * A connection to the place where the locks are kept. A program needs only one, which all its threads may use. The
@@ -208,6 +211,81 @@ public final class Store implements AutoCloseable {
     }
 
     /**
+     * Like {@link #lock}, but returns at once, and no thread waits. Each {@link HoldfastException} arrives through the
+     * future. The future completes on a new virtual thread, where your stages may block. The call knows nothing of its
+     * caller's locks and transaction, so a database needs {@link Grant#guard}. This code closes the grant even if
+     * {@code callCarrier} throws:
+     *
+     * <pre>{@code
+     * return store.lockAsync("order:" + id, Option.waitAtMost(Duration.ofSeconds(3)))
+     *         .thenCompose(grant -> CompletableFuture.completedFuture(id)
+     *                 .thenCompose(this::callCarrier)
+     *                 .whenComplete((receipt, error) -> grant.closeAsync()));
+     * }</pre>
+     *
+     * <p>The wait is withdrawn if the future, or a stage that was made from it, ends first, as by {@code cancel},
+     * {@code orTimeout} or {@code complete}. A grant that arrives at that moment is either released, or given to the
+     * function that you have attached to this future itself, which must close it. Holdfast cannot see that
+     * {@code get} has timed out, or that a future of another origin has ended, such as one of {@code allOf}, or of a
+     * {@code thenCompose} whose function returns this one. So limit the wait with {@link Option#waitAtMost}.
+     *
+     * @param name the name of the lock
+     * @param options those of {@link #lock}
+     * @return the future of the grant
+     */
+    public CompletableFuture<Grant> lockAsync(String name, Option... options) {
+        return lockAllAsync(List.of(name), options);
+    }
+
+    /**
+     * Like {@link #lockAll}, without a waiting thread, as {@link #lockAsync} describes. A wait for several names
+     * occupies a thread of the agent.
+     *
+     * @param names 1 to 1,000 names
+     * @param options those of {@link #lock}
+     * @return the future of the grant
+     */
+    public CompletableFuture<Grant> lockAllAsync(Collection<String> names, Option... options) {
+        return client.acquireAsync("mutex", names, Option.collect(options), Grant::of);
+    }
+
+    /**
+     * Like {@link #readLock}, without a waiting thread, as {@link #lockAsync} describes.
+     *
+     * @param name a name that is not in use as a mutex or a semaphore
+     * @param options those of {@link #lock}
+     * @return the future of the grant
+     */
+    public CompletableFuture<Grant> readLockAsync(String name, Option... options) {
+        return client.acquireAsync("reader", List.of(name), Option.collect(options), Grant::of);
+    }
+
+    /**
+     * Like {@link #writeLock}, without a waiting thread, as {@link #lockAsync} describes.
+     *
+     * @param name a name that is not in use as a mutex or a semaphore
+     * @param options those of {@link #lock}
+     * @return the future of the grant
+     */
+    public CompletableFuture<Grant> writeLockAsync(String name, Option... options) {
+        return client.acquireAsync("writer", List.of(name), Option.collect(options), Grant::of);
+    }
+
+    /**
+     * Like {@link #semaphore}, without a waiting thread, as {@link #lockAsync} describes.
+     *
+     * @param name the name of the semaphore
+     * @param limit the number of its permits
+     * @param options those of {@link #semaphore}
+     * @return the future of the grant
+     */
+    public CompletableFuture<Grant> semaphoreAsync(String name, int limit, Option... options) {
+        Map<String, Object> request = Option.collect(options);
+        request.put("limit", limit);
+        return client.acquireAsync("semaphore", List.of(name), request, Grant::of);
+    }
+
+    /**
      * Returns the mutex of this name as a re-entrant lock. It sends no request.
      *
      * @param name the name of the lock
@@ -311,6 +389,37 @@ public final class Store implements AutoCloseable {
         Objects.requireNonNull(codec, "codec");
         return new Once<>(client, name, codec.encoding, Option.collect(options))
                 .run(grant -> work.run(Grant.of(grant)));
+    }
+
+    /**
+     * Like {@link #once(String, Work, Option...)}, without a waiting thread, as {@link #lockAsync} describes. The work
+     * begins on a virtual thread, and has succeeded when its stage completes normally. Cancelling the returned future
+     * withdraws the wait, but work that has begun keeps its lock until its stage ends, and is marked if it succeeds.
+     *
+     * @param name the name of the work
+     * @param work begins the work, and returns the stage of its result. It must not close the grant
+     * @param options those of {@link #once(String, Work, Option...)}
+     * @return the future of the result, which completes after the mark, or fails with the work's error
+     */
+    public CompletableFuture<String> onceAsync(
+            String name, Function<Grant, ? extends CompletionStage<String>> work, Option... options) {
+        return new Once<>(client, name, Encoding.TEXT_OR_JSON, Option.collect(options))
+                .runAsync(work.compose(Grant::of));
+    }
+
+    /**
+     * Like {@link #onceAsync(String, Function, Option...)}, for a result of any type.
+     *
+     * @param <T> the type of the result
+     * @param name the name of the work
+     * @param codec how the result is stored, as with {@link #once(String, Codec, TypedWork, Option...)}
+     * @param work begins the work, and returns the stage of its result. It must not close the grant
+     * @param options those of {@link #once(String, Work, Option...)}
+     * @return the future of the result, which completes after the mark, or fails with the work's error
+     */
+    public <T> CompletableFuture<T> onceAsync(
+            String name, Codec<T> codec, Function<Grant, ? extends CompletionStage<T>> work, Option... options) {
+        return new Once<>(client, name, codec.encoding, Option.collect(options)).runAsync(work.compose(Grant::of));
     }
 
     /**

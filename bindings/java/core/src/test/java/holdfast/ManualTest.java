@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
@@ -29,6 +30,24 @@ class ManualTest {
         }
         assertEquals(List.of(), store.holders("order:1001"));
         assertEquals(List.of("shipped"), done);
+    }
+
+    @Test
+    void anAsynchronousLockCoversItsWork() throws Exception {
+        assertEquals("receipt", shipLater("1001").get());
+        store.lock("order:1001", Option.waitAtMost(Support.PATIENCE)).close();
+        assertEquals(List.of("shipped"), done);
+    }
+
+    CompletableFuture<String> shipLater(String id) {
+        return store.lockAsync("order:" + id, Option.waitAtMost(Duration.ofSeconds(3)))
+                .thenCompose(grant -> CompletableFuture.completedFuture(id)
+                        .thenCompose(this::callCarrier)
+                        .whenComplete((receipt, error) -> grant.closeAsync()));
+    }
+
+    CompletableFuture<String> callCarrier(String id) {
+        return CompletableFuture.runAsync(this::ship).thenApply(_ -> "receipt");
     }
 
     void ship() {

@@ -7,6 +7,7 @@ import holdfast.internal.base.Interrupts;
 import holdfast.internal.counts.Tally;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -23,6 +24,9 @@ public final class Agent {
     public final CompletableFuture<Reply> ready;
 
     public final Tally tally;
+    /** Where the replies to asynchronous calls go on. */
+    public final Executor callbacks;
+
     final AgentStats stats;
 
     private final AgentProcess process;
@@ -34,7 +38,8 @@ public final class Agent {
     /** A request for the agent's figures, and the time until which a scrape waits for it. */
     record Probe(CompletableFuture<Void> answered, Deadline deadline) {}
 
-    Agent(AgentProcess process, Map<String, Object> hello, AgentWatch watch) {
+    Agent(AgentProcess process, Map<String, Object> hello, AgentWatch watch, Executor callbacks) {
+        this.callbacks = callbacks;
         tally = watch.tally;
         stats = new AgentStats(tally);
         this.process = process;

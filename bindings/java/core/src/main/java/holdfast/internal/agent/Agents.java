@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 package holdfast.internal.agent;
 
+import holdfast.internal.base.Callbacks;
 import holdfast.internal.base.Interrupts;
 import holdfast.internal.base.Moment;
 import holdfast.internal.counts.Tally;
@@ -28,6 +29,7 @@ public final class Agents {
     public final CompletableFuture<Reply> greeting = new CompletableFuture<>();
 
     public final AgentWatch watch;
+    public final Callbacks callbacks = new Callbacks();
 
     private final Launcher launcher = new Launcher();
     private final Map<String, Object> hello;
@@ -67,6 +69,12 @@ public final class Agents {
         return greeted();
     }
 
+    /** Returns the agent if it takes requests now, and otherwise null. It never blocks. */
+    public Agent connected() {
+        Agent known = agent;
+        return greeting.isDone() && known.ready.isDone() && !known.hasEnded() ? known : null;
+    }
+
     /** Returns the first greeting. If there is none yet, it tries once to connect, also on an interrupted thread. */
     public Reply requireGreeting() {
         if (!greeting.isDone()) Interrupts.outlast(this::greeted).ready.join().requireOk("");
@@ -86,6 +94,7 @@ public final class Agents {
     public synchronized Agent close() {
         closed.countDown();
         watch.close();
+        callbacks.retire();
         return agent;
     }
 
@@ -97,7 +106,7 @@ public final class Agents {
     private synchronized Agent start() {
         if (agent != null && !agent.hasEnded()) return agent;
         if (closed.getCount() == 0) Reply.CLOSED.requireOk("");
-        agent = new Agent(launcher.start(), hello, watch);
+        agent = new Agent(launcher.start(), hello, watch, callbacks);
         return agent;
     }
 

@@ -15,16 +15,30 @@ import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.BooleanSupplier;
 
-/** One call's wait for a grant. It asks again if a pause has cost the wait or its grant, or if the agent has died. */
+/**
+ * One call's wait for a grant. It asks again if a pause has cost the wait or its grant, or if the agent has died.
+ * {@link #run} takes its steps on the caller's thread, and {@link AsyncAcquire} takes them without one.
+ */
 final class Acquisition {
     private final Agents agents;
-    private final List<String> names;
+    final List<String> names;
     private final Map<String, Object> request;
     private final boolean isFirm;
     private final boolean waitsForPeriod;
     private final Moment called;
     private final Refresh refresh;
+    private boolean hasRestarted;
+    private Moment attemptBegan = Moment.now();
+
+    /** One request to an agent. */
+    record Attempt(Agent agent, Lease lease) {
+        /** Ends the wait, or releases the grant that it has got meanwhile. */
+        void withdraw() {
+            agent.release(lease);
+        }
+    }
 
     Acquisition(Agents agents, String op, Collection<String> names, Map<String, Object> options) {
         this.agents = agents;
@@ -72,32 +86,51 @@ final class Acquisition {
     }
 
     private GrantState repeat() throws InterruptedException {
-        boolean hasRestarted = false;
         while (true) {
             if (Thread.interrupted()) throw new InterruptedException();
-            if (agents.isLazy) connect();
-            Moment began = Moment.now();
-            GrantState grant = attempt(agents.greeted()); // no acquire may precede the pin
-            Reply outcome = confirm(grant);
-            if (outcome.is("HF_OK") || outcome.is("HF_DONE")) return grant;
-            boolean wasLostInPause = outcome.is("HF_LOST") && hasTime();
-            boolean isFirstCrash = outcome.is("HF_EAGENT") && !hasRestarted;
-            if (!wasLostInPause && !isFirstCrash) outcome.requireOk("");
-            if (isFirstCrash) hasRestarted = true;
-            shortenWait(began);
+            Attempt attempt = send(connect(() -> false));
+            try {
+                Agents.await(attempt.lease.reply);
+            } catch (InterruptedException e) {
+                attempt.withdraw();
+                throw e;
+            }
+            GrantState grant = settle(attempt);
+            if (grant != null) return grant;
         }
+    }
+
+    /** Takes an attempt that has its reply. Returns what {@link #run} does, or null if another attempt is due. */
+    GrantState settle(Attempt attempt) {
+        GrantState grant = new GrantState(attempt.agent, attempt.lease, names, attempt.lease.reply.join(), refresh);
+        Reply outcome = confirm(grant);
+        if (outcome.is("HF_OK") || outcome.is("HF_DONE")) return grant;
+        boolean wasLostInPause = outcome.is("HF_LOST") && hasTime();
+        boolean isFirstCrash = outcome.is("HF_EAGENT") && !hasRestarted;
+        if (!wasLostInPause && !isFirstCrash) outcome.requireOk("");
+        if (isFirstCrash) hasRestarted = true;
+        shortenWait(attemptBegan);
+        return null;
+    }
+
+    /** Returns an agent that has answered hello, since no acquire may precede the pin. */
+    Agent connect(BooleanSupplier isGivenUp) throws InterruptedException {
+        if (agents.isLazy) awaitStore(isGivenUp);
+        attemptBegan = Moment.now();
+        return agents.greeted();
     }
 
     /**
      * Tries to connect until the wait ends, and takes that time off the wait. A wait without a limit gets one attempt,
      * because it would try a wrong URL for ever and in silence.
      */
-    private void connect() throws InterruptedException {
+    private void awaitStore(BooleanSupplier isGivenUp) throws InterruptedException {
         Long wait = (Long) request.get("wait");
         Deadline deadline = Deadline.in(wait == null ? 0 : wait);
         Reply greeting = agents.greeted().ready.join();
         while ((greeting.is("HF_EUNREACHABLE") || greeting.is("HF_ENOQUORUM")) && deadline.left() > 0) {
             agents.awaitRetry(deadline.left());
+            if (isGivenUp.getAsBoolean()) break;
             if (deadline.left() > 0) greeting = agents.greeted().ready.join();
         }
         greeting.requireOk("");
@@ -113,7 +146,8 @@ final class Acquisition {
         request.computeIfPresent("wait", (name, wait) -> Math.max((Long) wait - began.elapsed(), 0));
     }
 
-    private GrantState attempt(Agent agent) throws InterruptedException {
+    /** Begins an attempt. It does not block. */
+    Attempt send(Agent agent) {
         boolean isPeriodic = request.get("op").equals("once") && request.containsKey("every");
         if (isPeriodic) request.put("age", called.elapsed());
         if (request.containsKey(Options.REQUEST) && lacksDigests(agent.ready.join())) {
@@ -121,13 +155,7 @@ final class Acquisition {
         }
         Map<String, Object> sent = new HashMap<>(request);
         if (waitsForPeriod && hasTime()) sent.remove("wait");
-        Lease lease = agent.acquire(sent);
-        try {
-            return new GrantState(agent, lease, names, Agents.await(lease.reply), refresh);
-        } catch (InterruptedException e) {
-            agent.release(lease);
-            throw e;
-        }
+        return new Attempt(agent, agent.acquire(sent));
     }
 
     private static boolean lacksDigests(Reply greeting) {

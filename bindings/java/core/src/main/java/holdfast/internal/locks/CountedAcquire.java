@@ -9,6 +9,7 @@ import holdfast.internal.counts.PrefixWait;
 import holdfast.internal.counts.Tally;
 import holdfast.internal.counts.Tenure;
 import java.util.Collection;
+import java.util.concurrent.CancellationException;
 
 /**
  * One acquire as its caller sees it. It may need several {@link Acquisition}s, because it takes its names one by one,
@@ -46,6 +47,13 @@ public final class CountedAcquire {
         }
     }
 
+    /** Begins to count an acquire that has no thread. Its caller notes the outcome, and calls {@link #end}. */
+    static CountedAcquire begun(Tally tally, Collection<String> names) {
+        CountedAcquire acquire = new CountedAcquire(tally, names);
+        acquire.begin();
+        return acquire;
+    }
+
     /** Counts a re-entry, unless it is a step of a larger acquire. */
     public static void countReentry(StoreClient store) {
         if (store.holds().acquire == null) store.tally.count(Figure.REENTERED);
@@ -56,12 +64,20 @@ public final class CountedAcquire {
         if (wait == null) begin();
         try {
             GrantState grant = acquisition.get();
-            outcome = grant.reply.is("HF_OK") ? Figure.ACQUIRED : null;
+            note(grant);
             return grant;
         } catch (Throwable error) {
-            outcome = outcomeOf(error);
+            note(error);
             throw error;
         }
+    }
+
+    void note(GrantState grant) {
+        outcome = grant.reply.is("HF_OK") ? Figure.ACQUIRED : null;
+    }
+
+    void note(Throwable error) {
+        outcome = outcomeOf(error);
     }
 
     /** Returns the tenure that all grants of this acquire share. */
@@ -74,7 +90,8 @@ public final class CountedAcquire {
         if (error instanceof HoldfastException.Busy) return Figure.BUSY;
         boolean isCancelled =
                 error instanceof HoldfastException own && own.code().equals("HF_CANCELLED");
-        return isCancelled || error instanceof InterruptedException ? Figure.CANCELLED : Figure.FAILED;
+        boolean isWithdrawn = error instanceof InterruptedException || error instanceof CancellationException;
+        return isCancelled || isWithdrawn ? Figure.CANCELLED : Figure.FAILED;
     }
 
     private void begin() {
@@ -82,7 +99,7 @@ public final class CountedAcquire {
         tally.add(Figure.WAITING, 1);
     }
 
-    private void end() {
+    void end() {
         if (outcome == Figure.ACQUIRED) {
             tally.waits.add(wait.micros());
             tenure().begin();

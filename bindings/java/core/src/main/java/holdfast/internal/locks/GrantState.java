@@ -199,9 +199,26 @@ public final class GrantState implements AutoCloseable {
 
     @Override
     public void close() {
+        reportLoss(beginClose().join());
+    }
+
+    public CompletableFuture<Void> closeAsync() {
+        return beginClose().thenAcceptAsync(this::reportLoss, agent.callbacks);
+    }
+
+    private CompletableFuture<Reply> beginClose() {
         if (!isGuarded && !isClosed.get()) beforeUnguardedClose.run();
-        Reply outcome = end(null);
+        return endAsync(null);
+    }
+
+    private void reportLoss(Reply outcome) {
         if (outcome.is("HF_LOST") && !isGuarded) outcome.requireOk("");
+    }
+
+    /** Releases a grant that the application has never got. */
+    void discard() {
+        hasNoPlainWrites = true;
+        endAsync(null);
     }
 
     Reply makeFirm() {

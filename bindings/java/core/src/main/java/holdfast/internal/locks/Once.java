@@ -3,6 +3,7 @@ package holdfast.internal.locks;
 
 import holdfast.HoldfastException;
 import holdfast.internal.base.Utf8;
+import holdfast.internal.base.WaitFuture;
 import holdfast.internal.base.Work;
 import holdfast.internal.jdbc.OpenTransaction;
 import holdfast.internal.jdbc.WriteWatch;
@@ -13,16 +14,15 @@ import holdfast.internal.values.Results;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
 
-/** One call of {@code Store.once}. */
+/** One call of {@code Store.once} or {@code Store.onceAsync}. */
 public record Once<T>(StoreClient store, String name, Encoding<T> codec, Map<String, Object> options) {
     public <E extends Exception> T run(Work.With<GrantState, T, E> work) throws E, InterruptedException {
-        Names.check(name);
-        if (!options.containsKey("keep") && !options.containsKey("every")) {
-            String text = "a store forgets that " + name + " is done, so say when: give Option.keep, longer than the "
-                    + "latest repeat that you expect, or Option.every for a periodic job";
-            throw HoldfastException.of("HF_EINVALID", text);
-        }
+        check();
         GrantState grant = store.acquire("once", List.of(name), options);
         if (grant.reply.is("HF_DONE")) return decode(grant.reply.text("result"));
         store.holds().bind(grant);
@@ -35,12 +35,57 @@ public record Once<T>(StoreClient store, String name, Encoding<T> codec, Map<Str
         }
     }
 
+    private void check() {
+        Names.check(name);
+        if (options.containsKey("keep") || options.containsKey("every")) return;
+        String text = "a store forgets that " + name + " is done, so say when: give Option.keep, longer than the "
+                + "latest repeat that you expect, or Option.every for a periodic job";
+        throw HoldfastException.of("HF_EINVALID", text);
+    }
+
+    /** Work that has begun keeps its lock and gets its mark, whatever becomes of the future. */
+    public CompletableFuture<T> runAsync(Function<GrantState, ? extends CompletionStage<T>> work) {
+        try {
+            check();
+        } catch (HoldfastException e) {
+            return CompletableFuture.failedFuture(e);
+        }
+        WaitFuture<T> future = new WaitFuture<>();
+        store.begin("once", List.of(name), options, future, grant -> {
+            if (grant.reply.is("HF_DONE")) future.completeWith(() -> decode(grant.reply.text("result")));
+            else if (future.beginWork()) beginWork(work, grant, future);
+            else grant.discard();
+        });
+        return future;
+    }
+
+    /** The work may end on any thread, such as an event loop, which must not wait for the mark. */
+    private void beginWork(
+            Function<GrantState, ? extends CompletionStage<T>> work, GrantState grant, WaitFuture<T> future) {
+        CompletableFuture.completedFuture(grant)
+                .thenCompose(held -> Objects.requireNonNull(work.apply(held), "the work has returned no stage"))
+                .whenCompleteAsync(
+                        (result, error) -> future.completeWith(() -> endWork(grant, result, error)),
+                        store.agents.callbacks);
+    }
+
+    private T endWork(GrantState grant, T result, Throwable error) throws Throwable {
+        try (grant) { // it releases, and adds a loss to the error
+            if (error != null) throw WaitFuture.unwrap(error);
+            return markDone(grant, result);
+        }
+    }
+
     private <E extends Exception> T workAndMark(Work.With<GrantState, T, E> work, GrantState grant) throws E {
         WriteWatch watch = new WriteWatch();
         if (!watch.canTell()) throw refuseUnwatched();
         T result = work.run(grant);
         if (watch.hasWritten()) throw refuseCommit(watch.transaction, grant);
         Cancellation.requireNone(name);
+        return markDone(grant, result);
+    }
+
+    private T markDone(GrantState grant, T result) {
         Encoding.Encoded<T> encoded = encode(result);
         mark(grant, encoded.stored());
         return encoded.result();

@@ -7,6 +7,7 @@ import holdfast.internal.agent.Agents;
 import holdfast.internal.agent.Reply;
 import holdfast.internal.base.Interrupts;
 import holdfast.internal.base.Note;
+import holdfast.internal.base.WaitFuture;
 import holdfast.internal.counts.GrantWatch;
 import holdfast.internal.counts.Tally;
 import holdfast.internal.jdbc.Database;
@@ -21,9 +22,12 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
+import java.util.function.Function;
 
 /** The inside of a {@code Store}: its agents, and what each of its threads holds. */
 public final class StoreClient {
@@ -109,10 +113,7 @@ public final class StoreClient {
             throws InterruptedException {
         Map<String, Object> request = new HashMap<>(options);
         holds().forgetTries();
-        if (op.equals("once")) names.forEach(Framework.CURRENT::beforeOnce);
-        if (op.equals("once") && request.get("every") instanceof String every && !request.containsKey("zone")) {
-            HostZone.check(every);
-        }
+        if (op.equals("once")) checkOnce(names, request);
         LockHooks transactions = Options.isLockOnly(request) ? null : hooks;
         boolean isEndless = !request.containsKey("wait") && holds().findObstacle(names, Long.MAX_VALUE) == null;
         if (isEndless && transactions != null && transactions.mayDeadlock(names)) request.put("wait", Database.WAIT);
@@ -126,6 +127,36 @@ public final class StoreClient {
         }
     }
 
+    private static void checkOnce(Collection<String> names, Map<String, Object> request) {
+        names.forEach(Framework.CURRENT::beforeOnce);
+        if (request.get("every") instanceof String every && !request.containsKey("zone")) HostZone.check(every);
+    }
+
+    /** Returns the future of a grant in the form that the application gets. No thread has taken that grant. */
+    public <T> CompletableFuture<T> acquireAsync(
+            String op, Collection<String> names, Map<String, Object> options, Function<GrantState, T> face) {
+        WaitFuture<T> future = new WaitFuture<>();
+        begin(op, names, options, future, grant -> {
+            if (!future.offer(face.apply(grant))) grant.discard();
+        });
+        return future;
+    }
+
+    /** Begins a wait that the future's end withdraws, and whose failure goes to that future. */
+    void begin(
+            String op,
+            Collection<String> names,
+            Map<String, Object> options,
+            WaitFuture<?> future,
+            Consumer<GrantState> onGrant) {
+        try {
+            if (op.equals("once")) checkOnce(names, options);
+            new AsyncAcquire(this, new Acquisition(agents, op, names, options), future, onGrant).start();
+        } catch (HoldfastException e) {
+            future.completeExceptionally(e);
+        }
+    }
+
     /** Tries once for names that serve Holdfast itself, and that neither the metrics nor the log show. */
     public GrantState tryUncounted(String op, List<String> names) throws InterruptedException {
         Map<String, Object> request =
@@ -136,10 +167,12 @@ public final class StoreClient {
     private GrantState awaitAndWatch(Acquisition acquisition, Collection<String> names) throws InterruptedException {
         CountedAcquire counted = holds().acquire;
         GrantState grant = counted.ask(() -> await(acquisition, names));
-        if (grant.reply.is("HF_OK")) {
-            grant.lease.watchBy(new GrantWatch(counted.tenure(), grant.names, breaking));
-        }
+        watch(grant, counted);
         return grant;
+    }
+
+    void watch(GrantState grant, CountedAcquire counted) {
+        if (grant.reply.is("HF_OK")) grant.lease.watchBy(new GrantWatch(counted.tenure(), grant.names, breaking));
     }
 
     private GrantState await(Acquisition acquisition, Collection<String> names) throws InterruptedException {
