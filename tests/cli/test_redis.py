@@ -545,7 +545,8 @@ def test_doctor_warns_of_replicas(healthy, start):
     found = findings(healthy)[1]
     assert severity(found, "replication") == "note" and "0 of 1 replicas" in found["replication"]["text"]
     command("CONFIG", "SET", "repl-diskless-sync-delay", "0")
-    until(lambda: b"state=online" in command("INFO", "replication"), "the replica is in sync")
+    command("SET", "written", "1")
+    until(lambda: re.search(rb"state=online,offset=[1-9]", command("INFO", "replication")), "the replica is in sync")
     assert severity(findings(healthy)[1], "replication") == "fine"
     command("ACL", "SETUSER", "default", "-wait")
     assert "+wait" in findings(healthy)[1]["replication"]["text"]

@@ -166,6 +166,10 @@ static void report_replicas(hf__check *check, const hf__census *census)
     } else if (awaited > 0 && is_wait_refused(check)) {
         hf__report(check->findings, HF_DANGER, "replication",
                    "the server refuses WAIT, so no replica can confirm a grant: no lock can be acquired; add +wait");
+    } else if (awaited > 0 && census->keeping_up == 0 && census->offset > 0) {
+        hf__report(check->findings, HF_NOTABLE, "replication",
+                   "no replica has acknowledged a write yet: until one does, no lock can be acquired; wait until it "
+                   "has loaded its copy, or stop the tool that copies the data");
     } else if (awaited < census->connected) {
         report_missing_replicas(check, census, awaited);
     } else if (awaited > 0) {

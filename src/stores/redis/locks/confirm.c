@@ -128,6 +128,9 @@ static const char *advice_of(const hf__confirm *confirm)
 {
     if (!takes_census(confirm))
         return "check the replicas, or change replicas-timeout= or replicas= in the URL";
+    if (confirm->outcome.census.is_bound)
+        return "without INFO, a replica or a backup that has left counts for an hour, so give the user +info, or set "
+               "replicas= in the URL";
     return "check the replicas and any tool that copies the data, or set replicas-timeout= or replicas= in the URL";
 }
 

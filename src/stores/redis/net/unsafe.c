@@ -25,7 +25,8 @@ int hf__refuse_if_unsafe(const hf__server_info *info, const hf__redis_config *co
         return hf__fail(
             err, HF_EREFUSED,
             "the Redis server %.120s does not show its maxmemory-policy in INFO, so it may evict held locks "
-            "and marks; give the user the right +info" OR_ACCEPT,
+            "and marks; give the user the right +info, or take that risk by adding accept-unsafe=yes to the "
+            "URL, with the number of replicas, such as replicas=0",
             address);
     return HF_OK;
 }

@@ -58,7 +58,7 @@ hf__census hf__census_of_memory(const redisReply *stats)
     const redisReply *backlog = hf__reply_field(stats, "replication.backlog");
     int64_t           bytes = backlog != nullptr ? hf__reply_number(backlog, -1) : -1;
 
-    return (hf__census){.is_known = bytes >= 0, .connected = bytes > 0, .online = bytes > 0};
+    return (hf__census){.is_known = bytes >= 0, .is_bound = true, .connected = bytes > 0, .online = bytes > 0};
 }
 
 int hf__census_least(const hf__census *census)

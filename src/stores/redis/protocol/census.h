@@ -10,6 +10,7 @@
 typedef struct hf__census {
     bool    is_known; /* otherwise the other fields are 0, which does not mean that there are no replicas */
     bool    is_replica;
+    bool    is_bound; /* the replicas that it counts may have left */
     int     connected;
     int     online;     /* those that are not waiting for their first copy of the data */
     int     keeping_up; /* the online ones that have acknowledged the offset which the reader was given */

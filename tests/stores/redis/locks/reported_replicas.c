@@ -308,6 +308,11 @@ static void a_user_without_info_waits_for_a_replica_or_is_refused(void **state)
     must_lock(client, KIND_MUTEX);
     must_close(client);
     must_notice_a_replica(open_as("app:pw@", "?accept-unsafe=yes"));
+    redis_kill(replicas[0]);
+    client = open_as("app:pw@", "?accept-unsafe=yes");
+    assert_status(HF_ENOQUORUM, try_lock(client, KIND_MUTEX, &err));
+    assert_non_null(strstr(err.text, "+info"));
+    must_close(client);
 }
 
 /* A script asks for the right to a bare INFO, and the client names a section. */
