@@ -117,7 +117,9 @@ def test_a_wrong_separator(sandbox, form):
 
 if os.environ.get("HF_STORE"):
 
-    @pytest.mark.parametrize("form", ["{scheme}://{user}:@{rest}", "{url}?password=", "{scheme}://{user}:@{rest}?password="])
+    @pytest.mark.parametrize(
+        "form", ["{scheme}://{user}:@{rest}", "{url}?password=", "{scheme}://{user}:@{rest}?password="]
+    )
     def test_an_empty_password_means_none(box, form):
         scheme, user, rest = re.fullmatch(r"(\w+)://(?:(\w+)@)?(.*)", box.store).groups("")
         url = form.format(scheme=scheme, user=user, rest=rest, url=box.store)
