@@ -39,6 +39,8 @@ export interface Holders {
   noneSince?: 'ahead' | 'horizon';
   /** The horizon of a reload that begins now. */
   horizon?: Horizon;
+  /** On MySQL, the transaction had no snapshot before the lock. */
+  isFirst?: boolean;
 }
 
 /** Makes the ORM's earlier objects show what the last holder of one lock has written. */

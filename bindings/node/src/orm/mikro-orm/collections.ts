@@ -3,12 +3,23 @@
 import { conflict } from './conflict';
 import * as entities from './entities';
 import { UNCACHED, type Group } from './groups';
+import type { ReadLatest } from './latest';
+import { readRows } from './rows';
 import type { Data, EntityManager, Property } from './types';
 
 export interface Findings {
   /** The entities whose rows have changed or are gone. */
   changed: Set<Data>;
   isNamed(entity: Data): boolean;
+  readLatest?: ReadLatest;
+}
+
+/** How a collection differs from its rows. */
+interface Difference {
+  lacksRow: boolean;
+  hasLostRow: boolean;
+  /** It has an element that the default filters hide. */
+  hasHidden: boolean;
 }
 
 /**
@@ -19,32 +30,56 @@ export interface Findings {
  */
 export async function findOutdated(
   em: EntityManager,
-  { meta, members, schema, fork }: Group,
-  { name, orderBy }: Property,
-  { changed, isNamed }: Findings,
+  group: Group,
+  property: Property,
+  { changed, isNamed, readLatest }: Findings,
 ): Promise<Data[]> {
-  const itemsOf = (owner: Data) => entities.elementsOf(owner, name);
-  const owners = members.filter((member) => {
+  const [{ meta }, { name }] = [group, property];
+  const members = group.members.filter((member) => {
     const collection = entities.loadedCollection(member, name);
     if (!collection?.isPartial?.()) return collection;
-    if (![member, ...itemsOf(member)].some((each) => changed.has(each))) return false;
+    if (![member, ...entities.elementsOf(member, name)].some((each) => changed.has(each))) return false;
     throw conflict(meta, `its filtered collection ${name} may be out of date`, 'load that under the lock');
   });
+  const differences = await compareAll(em, { ...group, members }, property);
+  if (readLatest && differences.size > 0) {
+    const doubtful = { ...group, members: [...differences.keys()] };
+    for (const owner of await readLatest(doubtful, (each) => findEqual(em, each, property))) differences.delete(owner);
+  }
+  for (const [owner, { lacksRow, hasLostRow, hasHidden }] of differences) {
+    if (isNamed(owner) || !(lacksRow || (hasLostRow && hasHidden))) continue;
+    const remedy = 'load it under the lock, or name the entity in refresh if the collection has no filter';
+    throw conflict(meta, `its collection ${name} ${lacksRow ? 'lacks' : 'has lost'} a row`, remedy);
+  }
+  return [...differences.keys()];
+}
+
+async function findEqual(em: EntityManager, group: Group, property: Property): Promise<Data[]> {
+  await readRows(em, group);
+  const members = group.members.filter((owner) => entities.twinIn(group.fork, owner));
+  const differences = await compareAll(em, { ...group, members }, property);
+  return members.filter((owner) => !differences.has(owner));
+}
+
+/** The group's fork must have the copies of its members. */
+async function compareAll(em: EntityManager, group: Group, { name, orderBy }: Property) {
+  const { members: owners, schema, fork } = group;
+  const itemsOf = (owner: Data) => entities.elementsOf(owner, name);
   const how = { ...UNCACHED, schema, refresh: true };
   const visible = await readElements(em, fork, owners, name, how);
   const missingOf = (owner: Data) => new Set(itemsOf(owner)).difference(new Set(visible.get(owner)));
   const doubtful = owners.filter((owner) => missingOf(owner).size > 0);
   const unfiltered = await readElements(em, fork, doubtful, name, { ...how, filters: false });
-  return owners.filter((owner) => {
+  const differences = new Map<Data, Difference>();
+  for (const owner of owners) {
     const [items, present, missing] = [itemsOf(owner), visible.get(owner) ?? [], missingOf(owner)];
     const hidden = missing.intersection(new Set(unfiltered.get(owner)));
     const [lacksRow, hasLostRow] = [!new Set(present).isSubsetOf(new Set(items)), hidden.size < missing.size];
-    if ((lacksRow || (hasLostRow && hidden.size > 0)) && !isNamed(owner)) {
-      const remedy = 'load it under the lock, or name the entity in refresh if the collection has no filter';
-      throw conflict(meta, `its collection ${name} ${lacksRow ? 'lacks' : 'has lost'} a row`, remedy);
-    }
-    return lacksRow || hasLostRow || (orderBy && hidden.size === 0 && present.some((item, i) => item !== items[i]));
-  });
+    const hasHidden = hidden.size > 0;
+    const hasNewOrder = orderBy && !hasHidden && present.some((item, i) => item !== items[i]);
+    if (lacksRow || hasLostRow || hasNewOrder) differences.set(owner, { lacksRow, hasLostRow, hasHidden });
+  }
+  return differences;
 }
 
 export async function loadAgain(em: EntityManager, owners: Data[], { name }: Property): Promise<void> {

@@ -30,7 +30,7 @@ export function mikroOrmSession(em: object): Session | undefined {
     resultCache: em.config.get('resultCache').global ? "MikroORM's resultCache.global" : undefined,
     transactAnew: (body) => connection.transactional(body),
     orm: {
-      renewal: (options) => new EntityRenewal(em, role, options),
+      renewal: (options) => new EntityRenewal(em, { ...session, role }, options),
       checkpoint() {
         leaveToCaller(em);
         return checkpoint(em);

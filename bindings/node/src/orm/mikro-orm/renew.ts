@@ -6,14 +6,16 @@ import type { Holders, Horizon, RefreshOption, Renewal } from '../orm';
 import { countStatement, runningTally } from '../tally';
 import { ownersOf } from './borrow';
 import { findOutdated, loadAgain } from './collections';
+import { conflict } from './conflict';
 import * as entities from './entities';
 import { dropAll, isGone, rowIsGone } from './gone';
 import { groupsOf, type Group } from './groups';
+import { latestReader, type ReadLatest } from './latest';
 import { forgetReload, horizonsOf, prepareNote } from './reloads';
 import { flush } from './rollback';
-import { apply, findChanges, type Change } from './rows';
+import { apply, findChanges, type Comparison } from './rows';
 import { TemporarySetting } from './settings';
-import type { Data, EntityManager, Meta } from './types';
+import type { Data, EntityManager, Meta, Property } from './types';
 import { acceptVersion, newVersion, refuseWrites } from './versions';
 
 /** A write by one of the program's hooks is not counted, so it is not rolled back. */
@@ -30,16 +32,20 @@ interface Rows {
   groups: Group[];
   changed: Set<Data>;
   gone: Data[];
+  /** The entities that are newer than the transaction's snapshot. */
+  newer: Data[];
 }
 
 export class EntityRenewal implements Renewal {
   readonly #isNamed: (entity: Data) => boolean;
   /** The entities for which `lastHorizon()` has answered. */
   #reloaded = new Map<Data, Horizon>();
+  /** It is missing while the transaction's snapshot is known to be newer than all entities. */
+  #readLatest?: ReadLatest;
 
   constructor(
     private readonly em: EntityManager,
-    private readonly role: Session['role'],
+    private readonly session: Session,
     private readonly options: RefreshOption,
   ) {
     this.#isNamed = namedBy(em, options.refresh ?? []);
@@ -66,7 +72,8 @@ export class EntityRenewal implements Renewal {
     return this.#reloaded.size > 0 ? this.#reloaded.values().reduce((a, b) => (a < b ? a : b)) : undefined;
   }
 
-  async finish({ noneSince, horizon }: Holders): Promise<void> {
+  async finish({ noneSince, horizon, isFirst }: Holders): Promise<void> {
+    if (this.session.dialect === 'mysql' && !isFirst) this.#readLatest = latestReader(this.em, this.session);
     const rows = await this.#renewDueRows(noneSince);
     // A new value may stem from this transaction's own SQL, which a rollback would undo.
     const unchanged = rows.groups.flatMap(({ members }) => members.filter((entity) => !rows.changed.has(entity)));
@@ -96,13 +103,14 @@ export class EntityRenewal implements Renewal {
     const { em } = this;
     earlier.forEach(forgetReload);
     const groups = groupsOf(em, earlier);
-    let changes: Change[] = [];
+    const found: Comparison[] = [];
     for (const group of groups) {
-      const found = await findChanges(em, group);
-      group.members = found.map(({ entity }) => entity);
-      changes = changes.concat(found);
+      const comparison = await findChanges(em, group, this.#readLatest);
+      group.members = comparison.changes.map(({ entity }) => entity);
+      found.push(comparison);
     }
-    const gone = [...new Set(earlier).difference(new Set(changes.map(({ entity }) => entity)))];
+    const [changes, newer] = [found.flatMap(({ changes }) => changes), found.flatMap(({ newer }) => newer)];
+    const gone = [...new Set(earlier).difference(new Set([...changes.map(({ entity }) => entity), ...newer]))];
     const outdated = changes.flatMap(({ entity, hasNewVersion }) => (hasNewVersion ? [entity] : []));
     const unaccepted = outdated.filter((entity) => !this.#isNamed(entity));
     this.#refuseAtOnce(gone, rowIsGone);
@@ -111,28 +119,36 @@ export class EntityRenewal implements Renewal {
     for (const entity of earlier.filter(this.#isNamed)) acceptVersion(entity);
     for (const change of changes) await apply(em, change);
     const changed = changes.flatMap(({ entity, changed }) => (changed.size > 0 ? [entity] : []));
-    return { groups, changed: new Set([...changed, ...gone]), gone };
+    return { groups, changed: new Set([...changed, ...gone]), gone, newer };
   }
 
   /** An unsaved change is a use. And a later check could not reach the entity manager around a savepoint. */
   #refuseAtOnce(doubtful: Data[], refusal: (meta: Meta) => HoldfastError): void {
-    const used = doubtful.find((entity) => this.role === 'savepoint' || entities.isUnsaved(this.em, entity));
+    const used = doubtful.find((entity) => this.session.role === 'savepoint' || entities.isUnsaved(this.em, entity));
     if (used) throw refusal(entities.metaOf(this.em, used));
   }
 
   /** Returns false if a collection is outdated, but may not be loaded, since that would replace unsaved changes. */
-  async #renewRelations({ groups, changed, gone }: Rows, mayLoad: () => boolean): Promise<boolean> {
+  async #renewRelations({ groups, changed, gone, newer }: Rows, mayLoad: () => boolean): Promise<boolean> {
+    const findings = { changed, isNamed: this.#isNamed, readLatest: this.#readLatest };
     for (const group of groups) {
       for (const property of group.meta.props.filter(entities.isToMany)) {
-        const owners = await findOutdated(this.em, group, property, { changed, isNamed: this.#isNamed });
+        const owners = await findOutdated(this.em, group, property, findings);
         if (owners.length === 0) continue;
         if (!mayLoad()) return false;
+        if (newer.length > 0) throw wouldAge(group.meta, property);
         await loadAgain(this.em, owners, property);
       }
     }
     dropAll(this.em, await ownersOf(this.em, gone));
     return true;
   }
+}
+
+/** That load would also refresh other entities from the snapshot. */
+function wouldAge(meta: Meta, { name }: Property): HoldfastError {
+  const finding = `its collection ${name} cannot be loaded again after a locking read`;
+  return conflict(meta, finding, "take the lock before the transaction's first query");
 }
 
 function hasLoadedCollection({ meta, members }: Group): boolean {

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: MIT
 /** The members of MikroORM that Holdfast uses. */
-import type { Transact } from '../../drivers/session';
 
 /** An entity, a row, or the snapshot with which a flush compares an entity. */
 export type Data = Record<string, unknown>;
@@ -16,6 +15,7 @@ export interface Settings {
 export interface Config {
   get(key: 'context'): (name: string) => EntityManager | undefined;
   get(key: 'validateRequired'): boolean;
+  get(key: 'driverOptions'): unknown;
   get(key: 'resultCache'): { global?: unknown };
   get<Key extends keyof Settings>(key: Key): Settings[Key];
   set<Key extends keyof Settings>(key: Key, value: Settings[Key]): void;
@@ -27,6 +27,7 @@ export interface EntityManager {
   schema: string | undefined;
   config: Config;
   getTransactionContext(): object | undefined;
+  setTransactionContext(transaction: object): void;
   getConnection(type: 'write'): Connection;
   getComparator(): { prepareEntity(entity: Data): Data; diffEntities(name: string, from: Data, to: Data): Data };
   getDriver(): { find(name: string, where: object, options: object): Promise<Data[]> };
@@ -49,8 +50,9 @@ export interface Subscriber {
   afterTransactionRollback?(event: { em: EntityManager; transaction: object }): void;
 }
 
-interface Connection {
-  transactional: Transact;
+export interface Connection {
+  transactional<T>(body: (transaction: object) => Promise<T>, options?: { isolationLevel: string }): Promise<T>;
+  close(): Promise<void>;
   ensureConnection(): Promise<void>;
   getKnex?(): object;
   getClient?(): object;

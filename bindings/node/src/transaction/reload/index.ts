@@ -79,7 +79,7 @@ export class Reload {
     if (!uses) return taken;
     const giveUp = () => step.giveUp?.(taken);
     try {
-      if (await hasHadNoRival(this.session, step.digests, uses)) this.#holders = { noneSince: 'ahead' };
+      if (await hasHadNoRival(this.session, step.digests, uses)) this.#holders.noneSince = 'ahead';
       const isEarly = monotonicNow() - began < wait / 2;
       if (this.#holders.noneSince || !mayRepeat || !isEarly || !(await start.goBack(giveUp))) return taken;
     } catch (error) {
@@ -93,7 +93,7 @@ export class Reload {
   async #reloadAhead({ digests }: Step<unknown>, start: FreshStart): Promise<Uses | undefined> {
     const uses = await readUses(this.session, digests).catch(() => undefined);
     const hasReloaded = uses && (await this.#renewal?.reloadAhead?.().catch(() => false));
-    await start.goBack();
+    this.#holders = { isFirst: await start.goBack() };
     return hasReloaded ? uses : undefined;
   }
 }

@@ -3,9 +3,9 @@
 import assert from 'node:assert/strict';
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { after, before, describe, test, type TestContext } from 'node:test';
-import { EntitySchema, LockMode, MikroORM, RequestContext, type Collection } from '@mikro-orm/core';
+import { EntitySchema, IsolationLevel, LockMode, MikroORM, RequestContext, type Collection } from '@mikro-orm/core';
 import type { SqlEntityManager as Em } from '@mikro-orm/postgresql';
-import { lockIn, type RefreshOption } from 'holdfast-locks';
+import { lockIn, onceIn, type RefreshOption } from 'holdfast-locks';
 import { createConnection } from 'mysql2/promise';
 import { never, newName, query, refused, store, targets, until } from './bank.mjs';
 
@@ -69,6 +69,23 @@ const FIRST_STEPS: Record<string, Call> = {
   'lockIn of two names': (em, name, work) => em.transactional((tx) => lockIn(tx, [name, newName()], () => work(tx))),
   'a key': (em, _name, work) =>
     store.transaction([], (fn) => em.transactional(fn), work, { key: newName() }) as Promise<never>,
+};
+
+type Lock = (tx: Em, refresh?: object[]) => Promise<unknown>;
+
+const LATER_LOCKS: Record<string, Lock> = {
+  lockIn: (tx, refresh) => lockIn(tx, newName(), () => {}, { refresh }),
+  guard: (tx, refresh) => store.withLock(newName(), (grant) => grant.guard(tx, { refresh })),
+  'lockIn inside onceIn': (tx, refresh) => onceIn(tx, newName(), () => lockIn(tx, newName(), () => {}, { refresh })),
+};
+
+const FOR_UPDATE = { lockMode: LockMode.PESSIMISTIC_WRITE } as const;
+const LOCKING_READS: Record<string, (tx: Em, id: string) => Promise<Buyer>> = {
+  'a find with a lock': (tx, id) => tx.findOneOrFail(Buyer, id, FOR_UPDATE),
+  'a shared lock': (tx, id) => tx.findOneOrFail(Buyer, id, { lockMode: LockMode.PESSIMISTIC_READ }),
+  'a refresh with a lock': async (tx, id) => (await tx.refresh(await tx.findOneOrFail(Buyer, id), FOR_UPDATE)) as Buyer,
+  'a query builder with a lock': (tx, id) =>
+    tx.qb(Buyer).where({ id }).setLockMode(FOR_UPDATE.lockMode).getSingleResult() as Promise<Buyer>,
 };
 
 for (const target of targets) {
@@ -208,6 +225,129 @@ for (const target of targets) {
         await untilWaiting();
         await rival.query('COMMIT');
         assert.deepEqual([await credit, await newRequest().count(Concert, concert)], [70, 1]);
+      });
+    }
+
+    /** Runs the body in a transaction whose snapshot has missed the rival's statements. */
+    function afterRival<T>(em: Em, statements: string[], body: (tx: Em) => Promise<T>, options = {}): Promise<T> {
+      return em.transactional(async (tx) => {
+        await tx.execute('/*M!101108 SET innodb_snapshot_isolation = OFF */');
+        try {
+          await tx.count(Concert);
+          for (const sql of statements) await query(target, sql);
+          return await body(tx);
+        } finally {
+          await tx.execute('/*M!101108 SET innodb_snapshot_isolation = DEFAULT */');
+        }
+      }, options);
+    }
+
+    function declareLockingReads(lock: Lock): void {
+      const raise = (id: string, more = '') => `UPDATE buyer SET credit = 1000 ${more} WHERE id = '${id}'`;
+      for (const [name, read] of Object.entries(LOCKING_READS)) {
+        for (const isEarlier of [false, true]) {
+          test(`an entity keeps the values of ${name} (loaded before the transaction: ${isEarlier})`, async () => {
+            // MikroORM 6 gives an earlier entity the values of a later find, but not its version.
+            for (const more of isEarlier ? [''] : ['', ', version = 2']) {
+              const { em, id } = await earlierBuyer();
+              await afterRival(isEarlier ? em : newRequest(), [raise(id, more)], async (tx) => {
+                const buyer = await read(tx, id);
+                await lock(tx);
+                buyer.credit++;
+              });
+              assert.equal(await creditOf(id), 1001);
+            }
+          });
+        }
+      }
+
+      test('an entity whose row is newer than the snapshot is not gone', async () => {
+        const id = newName();
+        await afterRival(newRequest(), [`INSERT INTO buyer VALUES ('${id}', 1000, 's', 1)`], async (tx) => {
+          const buyer = await tx.findOneOrFail(Buyer, id, FOR_UPDATE);
+          await lock(tx, [buyer]);
+          buyer.credit++;
+        });
+        assert.equal(await creditOf(id), 1001);
+      });
+
+      test('a populated collection and relation keep the rows of a locking read', async () => {
+        const [id, former, sold, moved] = [await newBuyer(), await newBuyer(), newName(), newName()];
+        await query(target, `INSERT INTO ticket VALUES ('${sold}', '', '${id}'), ('${moved}', '', '${former}')`);
+        const move = `UPDATE ticket SET buyer_id = '${id}' WHERE id = '${moved}'`;
+        await afterRival(newRequest(), [`DELETE FROM ticket WHERE id = '${sold}'`, move], async (tx) => {
+          const buyer = await tx.findOneOrFail(Buyer, id, { ...FOR_UPDATE, populate: ['tickets'], strategy: 'joined' });
+          await lock(tx, [buyer]);
+          assert.deepEqual(buyer.tickets.map((ticket) => [ticket.id, ticket.buyer.id]), [[moved, id]]);
+        });
+      });
+
+      test('a collection is not loaded again at the cost of a locking read', async () => {
+        const { em, id, buyer } = await earlierBuyer();
+        const [gone, kept] = [newName(), newName()];
+        await query(target, `INSERT INTO ticket VALUES ('${gone}', '', '${id}'), ('${kept}', '', '${id}')`);
+        await buyer.tickets.load();
+        await query(target, `DELETE FROM ticket WHERE id = '${gone}'`);
+        const rival = [`UPDATE ticket SET concert = 'new' WHERE id = '${kept}'`];
+        const work = (tx: Em) => tx.findOneOrFail(Ticket, kept, FOR_UPDATE).then(() => lock(tx));
+        await refused(afterRival(em, rival, work), 'HF_ETRANSACTION', /locking read.*first query.*lockOnly/);
+      });
+
+      test("an entity gets the transaction's own write after a locking read", async () => {
+        const id = await newBuyer();
+        await afterRival(newRequest(), [raise(id)], async (tx) => {
+          const buyer = await tx.findOneOrFail(Buyer, id, FOR_UPDATE);
+          await tx.execute(`UPDATE buyer SET credit = credit + 5 WHERE id = '${id}'`);
+          await lock(tx);
+          assert.equal(buyer.credit, 1005);
+        });
+      });
+
+      test("an entity gets the snapshot's newer values, and its row stays free", async () => {
+        const { em, id, buyer, set } = await earlierBuyer();
+        await set('credit = 70');
+        await afterRival(em, [raise(id)], async (tx) => {
+          await lock(tx);
+          const rows = await query(target, `SELECT credit FROM buyer WHERE id = '${id}' FOR UPDATE NOWAIT`);
+          assert.deepEqual([buyer.credit, rows], [70, [[1000]]]);
+        });
+      });
+
+      test("at READ COMMITTED, an entity of the transaction gets a rival's values", async () => {
+        const id = await newBuyer();
+        const work = async (tx: Em) => {
+          const buyer = await tx.findOneOrFail(Buyer, id);
+          await query(target, raise(id));
+          await lock(tx);
+          return buyer.credit;
+        };
+        assert.equal(await afterRival(newRequest(), [], work, { isolationLevel: IsolationLevel.READ_COMMITTED }), 1000);
+      });
+    }
+
+    if (target.isMysql) {
+      for (const [name, lock] of Object.entries(LATER_LOCKS)) {
+        describe(`${name} after a read`, () => declareLockingReads(lock));
+      }
+
+      test('a lock after a read needs no second connection of the pool', async (t) => {
+        const { defineConfig } = await import('@mikro-orm/mysql');
+        const settings = { clientUrl: target.url, entities: [Buyer, Ticket, Concert], pool: { min: 0, max: 1 } };
+        const small = await MikroORM.init(defineConfig(settings));
+        t.after(() => small.close());
+        const [em, id] = [small.em.fork() as unknown as Em, await newBuyer()];
+        const buyer = await em.findOneOrFail(Buyer, id);
+        await query(target, `UPDATE buyer SET credit = 70 WHERE id = '${id}'`);
+        assert.equal(await afterRival(em, [], (tx) => lockIn(tx, id, () => buyer.credit)), 70);
+      });
+
+      test('a lock after a read refuses if it cannot learn whether an entity or the snapshot is newer', async (t) => {
+        const { em, id, set } = await earlierBuyer();
+        await set('credit = 70');
+        let reads = 0;
+        watchReads(t, () => assert.ok(reads++ === 0, 'the second connection has failed'));
+        const call = afterRival(em, [], (tx) => lockIn(tx, id, never));
+        await refused(call, 'HF_ETRANSACTION', /Buyer differs.*first query.*lockOnly/);
       });
     }
 
