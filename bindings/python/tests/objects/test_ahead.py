@@ -14,6 +14,7 @@ from sqlalchemy.orm import Session, joinedload
 import holdfast
 from async_databases import opened, through
 from databases import Bank, only, protect, scratch, waiters
+from holdfast._guards.django import hooks, row_locks
 from support import PATIENCE, in_loop, until
 
 pytestmark = pytest.mark.usefixtures("holdfast_store")
@@ -148,29 +149,100 @@ async def test_an_async_session_gets_no_snapshot(bank, way, name, call):
                 assert (wallet.balance, await db.scalar(text(BALANCE))) == (70, 1)
 
 
-@only("mysqldb-django")
-@each_block
-@pytest.mark.parametrize("rivals", [0, 1])
-def test_a_refresh_of_django_leaves_no_snapshot(bank, name, block, rivals):
+@pytest.fixture
+def accounts(bank, name):
+    """Django's rows of the bank, at REPEATABLE READ."""
+
     class Account(models.Model):
         balance = models.IntegerField()
 
         class Meta:
             app_label, db_table = name.partition(":")[2], "account"
 
+    hooks.listen()
+    bank.db.close()
+    bank.db.settings_dict["OPTIONS"] = {"isolation_level": "repeatable read"}
+    return Account.objects.using(bank.db.alias)
+
+
+@only("mysqldb-django")
+@each_block
+@pytest.mark.parametrize("rivals", [0, 1])
+def test_a_refresh_of_django_leaves_no_snapshot(bank, name, accounts, block, rivals):
     def after_reload(execute, sql, *arguments):
         result = execute(sql, *arguments)
         if "`account`" in sql and steps:
             steps.pop()()
         return result
 
-    bank.db.close()
-    bank.db.settings_dict["OPTIONS"] = {"isolation_level": "repeatable read"}
-    account, steps = Account.objects.using(bank.db.alias).get(), [lambda: hold(bank, name, DEPOSIT)] * rivals
+    account, steps = accounts.get(), [lambda: hold(bank, name, DEPOSIT)] * rivals
     hold(bank, name, DEPOSIT)
     with bank.db.execute_wrapper(after_reload), BLOCKS[block](bank.db, name, refresh=[account]):
         bank.outside(DEPOSIT)
         assert (account.balance, bank.value(BALANCE)) == (1 + rivals, 2 + rivals)
+
+
+@contextmanager
+def old_snapshot(bank, accounts, *statements):
+    """A transaction of Django whose snapshot has missed these statements."""
+    bank.db.cursor().execute("/*M!101108 SET innodb_snapshot_isolation = OFF */")
+    with atomic(bank.db.alias):
+        accounts.count()
+        bank.outside(*statements)
+        yield
+
+
+each_join = pytest.mark.parametrize(
+    "lock",
+    [holdfast.lock_in, lambda db, name, **options: holdfast.lock(name).join(db, **options)],
+    ids=["lock_in", "join"],
+)
+
+
+@only("mysqldb-django")
+@each_join
+@pytest.mark.parametrize("rival", ["UPDATE account SET balance = 1000", "INSERT INTO account VALUES(2, 1000)"])
+@pytest.mark.parametrize("own_deposits", [0, 1])
+def test_a_refresh_of_django_keeps_the_values_of_a_locking_read(bank, name, accounts, lock, rival, own_deposits):
+    with old_snapshot(bank, accounts, rival):
+        account = accounts.select_for_update().get(balance=1000)
+        for _ in range(own_deposits):
+            accounts.filter(pk=account.pk).update(balance=models.F("balance") + 1)
+        lock(bank.db, name, refresh=[account])
+        account.balance += 1
+        account.save()
+    assert bank.outside(f"{BALANCE} WHERE id = {account.pk}") == 1001 + own_deposits
+
+
+@only("mysqldb-django")
+@each_join
+@pytest.mark.parametrize("is_earlier", [False, True])
+def test_a_refresh_of_django_locks_no_further_row(bank, name, accounts, lock, is_earlier):
+    account = accounts.get()
+    bank.outside(DEPOSIT)
+    with old_snapshot(bank, accounts, DEPOSIT):
+        account = account if is_earlier else accounts.get()
+        lock(bank.db, name, refresh=[account])
+        assert (account.balance, bank.outside(f"{BALANCE} FOR UPDATE NOWAIT")) == (1, 2)
+
+
+@only("mysqldb-django")
+def test_a_second_refresh_of_django_locks_no_row_either(bank, name, accounts):
+    account = accounts.get()
+    with atomic(bank.db.alias):
+        holdfast.lock_in(bank.db, name, refresh=[account])
+        bank.outside(DEPOSIT)
+        holdfast.lock_in(bank.db, name + "b", refresh=[account])
+        assert (account.balance, bank.outside(f"{BALANCE} FOR UPDATE NOWAIT")) == (1, 1)
+
+
+@only("mysqldb-django")
+def test_an_object_from_a_transaction_before_the_hooks_is_not_refreshed_by_a_guess(bank, name, accounts):
+    with old_snapshot(bank, accounts, DEPOSIT):
+        account = accounts.select_for_update().get()
+        del account._state.holdfast_loaded, row_locks._starts[bank.db]
+        with pytest.raises(holdfast.TransactionError, match=r"holdfast\.django.*lock first.*lock_only"):
+            holdfast.lock_in(bank.db, name, refresh=[account])
 
 
 FOR_UPDATE = {

@@ -19,7 +19,7 @@ from ..state.ended_early import refuse_lost
 from ..state.joins import Joins
 from ..state.permission import Line, Permission
 from ..support.blocking import complete
-from . import escapes, hooks, permissions, query_caches, replica_reads, saves, tenants
+from . import escapes, hooks, permissions, query_caches, replica_reads, row_locks, saves, tenants
 from .replica_objects import check_origin
 
 _ENDS = ("commit", "rollback", "close")
@@ -191,7 +191,10 @@ class Django(Database):
                 raise TypeError(f"refresh= takes instances of models, not {type(instance).__name__}")
             with replica_reads.unwatched():
                 check_origin(instance, self._connection)
-            instance.refresh_from_db(using=self._connection.alias)  # a router might choose a replica
+            if self.dialect == "mysql" and self.repeats_reads():
+                row_locks.refresh(instance, self._connection)
+            else:
+                instance.refresh_from_db(using=self._connection.alias)  # a router might choose a replica
 
     def _watch_reads(self) -> Callable[[], None]:
         """Keep the reads from replicas and caches, until the returned function is called."""
@@ -214,6 +217,7 @@ class Django(Database):
     def load_ahead(self, objects: Sequence[object]) -> bool:
         from django.core.exceptions import ObjectDoesNotExist
 
+        row_locks.note_start(self._connection)
         stop = self._watch_reads()
         try:
             self.refresh(objects)
@@ -221,6 +225,7 @@ class Django(Database):
             return False
         finally:
             stop()
+            row_locks.note_start(self._connection)  # the caller closes the snapshot of these loads
         return True
 
     def load_under_lock(self, objects: Sequence[object], digests: Sequence[str], has_loaded: bool) -> None:
@@ -240,6 +245,8 @@ class Django(Database):
             else:
                 with saves.refreshing(instance, locked_at):
                     self.refresh([instance])
+        if has_loaded:
+            row_locks.note_start(self._connection)  # these objects are older than any later snapshot
 
     def watch_escapes(self) -> Callable[[], None]:
         return super().watch_escapes() if self.lock_only else escapes.watch(self._connection)

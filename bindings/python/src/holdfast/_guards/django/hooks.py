@@ -14,7 +14,7 @@ from functools import wraps
 from typing import Any
 from weakref import WeakSet, ref
 
-from . import loaded_fields, own_writes, peers, rollbacks, saves
+from . import loaded_fields, own_writes, peers, rollbacks, row_locks, saves
 from .loaded_fields import ATTRIBUTES, Load, kept_row
 
 Method = Callable[..., Any]
@@ -50,6 +50,7 @@ def _install() -> None:
             "bulk_create": _checking_creation,
         },
         BaseDatabaseWrapper: {
+            "set_autocommit": _noting_start,
             "savepoint": _noting_savepoint,
             "savepoint_rollback": _noting_return,
             "commit": lambda end: _noting_end(end, commits=True),
@@ -235,6 +236,15 @@ def _note_saves(instances: Sequence[Any], queryset: Any, names: Collection[str] 
 # Transactions
 
 
+def _noting_start(set_autocommit: Method) -> Method:
+    def switch(connection: Any, *args: object, **kwargs: object) -> None:
+        if connection.autocommit and not connection.in_atomic_block:
+            row_locks.note_start(connection)
+        set_autocommit(connection, *args, **kwargs)
+
+    return switch
+
+
 def _noting_savepoint(savepoint: Method) -> Method:
     def begin(connection: Any) -> Any:
         if sid := savepoint(connection):
@@ -259,6 +269,7 @@ def _noting_end(end: Method, commits: bool = False) -> Method:
         end(connection)
         rollbacks.note_end(connection, commits)
         own_writes.note_end(connection, commits)
+        row_locks.note_start(connection)
 
     return ended
 

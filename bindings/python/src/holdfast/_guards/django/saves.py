@@ -102,13 +102,13 @@ def has_its_row(instance: Any) -> bool:
 
 def _would_undo(connection: Any, instance: Any, field: Any, stored: Any, row: Any, is_listed: bool) -> bool:
     old, loaded_at = old_value(instance, field.attname), note_of(instance).times.get(field.attname, 0)
-    if not _differs(field, old, stored, row):
+    if not differs(field, old, stored, row):
         return False
     written = own_writes.last_value(connection, field, instance.pk, old, loaded_at)
-    if written is ... or _differs(field, written, stored, row):
+    if written is ... or differs(field, written, stored, row):
         return True
     own = vars(instance)[field.attname]
-    return _may_build_on(old, own, field, is_listed) and _differs(field, own, stored, row)
+    return _may_build_on(old, own, field, is_listed) and differs(field, own, stored, row)
 
 
 def _may_build_on(old: object, own: object, field: Any, is_listed: bool) -> bool:
@@ -118,7 +118,7 @@ def _may_build_on(old: object, own: object, field: Any, is_listed: bool) -> bool
     return not is_listed and are_equal(old, own)
 
 
-def _differs(field: Any, old: Any, stored: Any, row: Any) -> bool:
+def differs(field: Any, old: Any, stored: Any, row: Any) -> bool:
     """A value that the program has saved itself may differ from its stored form."""
     if are_equal(old, stored):
         return False
@@ -167,20 +167,20 @@ def _refuse(change: str) -> NoReturn:
 # Refreshes
 
 
-def _unwrapped(instance: Any) -> Any:
+def unwrapped(instance: Any) -> Any:
     """request.user is only a lazy proxy."""
     return getattr(getattr(instance, "save", None), "__self__", instance)
 
 
 def note_current(instance: Any) -> None:
     """The object was loaded ahead of the lock, which has had no holder since."""
-    note_fields(_unwrapped(instance), None)
+    note_fields(unwrapped(instance), None)
 
 
 @contextmanager
 def refreshing(instance: Any, locked_at: int) -> Iterator[None]:
     """Surround a refresh. The changes may be wanted, or be left from a failed attempt, so the program must choose."""
-    instance = _unwrapped(instance)
+    instance = unwrapped(instance)
     changes = _changes(instance, locked_at) if hasattr(instance, "_state") else {}
     yield
     if lost := [name for name, value in changes.items() if value != vars(instance).get(name)]:
