@@ -109,3 +109,21 @@ print(lock.locked())
 db.commit()
 print(lock.locked())"""
     assert run(program) == "True\nFalse\n"
+
+
+def test_a_wait_goes_on_while_a_transaction_from_before_the_set_up_does(run, name):
+    program = f"""
+import threading, time
+holdfast._guards.transactions.waits.DEFAULT_WAIT_MS = 1500
+rival = holdfast.Store().lock("{name}", lock_only=True)
+rival.acquire()
+db = engine.connect()
+db.execute(text("SELECT 1"))
+def report():
+    for _ in range(80):
+        db.execute(text("SELECT pg_sleep(0.05)"))
+    db.commit()
+    rival.release()
+threading.Thread(target=report).start()
+print(holdfast.lock("{name}").acquire())"""
+    assert run(program).startswith("True\n")

@@ -11,7 +11,7 @@ from .. import _deadlock, _loss
 from .._errors import Busy, BusyDeadlock, Deadlock, WaitBroken
 from .._grants import Grant
 from .._guards.sqlalchemy.history import SET_UP
-from .._guards.sqlalchemy.open_transactions import has_unheard_transaction
+from .._guards.sqlalchemy.open_transactions import unheard_connections
 from .._guards.transactions import waits
 from .._native import Claim
 from .._options import FOREVER, decode_name, now_ms
@@ -84,7 +84,7 @@ class Wait:
         others = [] if is_behind_a_block else self._keepers() + self._of_unknown_callers
         if any(map(_stands_still, self._own + others)):
             self._cancel("")
-        elif not is_behind_a_block and has_unheard_transaction():
+        elif not is_behind_a_block and any(map(_may_stand_still, unheard_connections())):
             self._cancel(_UNHEARD)
 
     def _cancel(self, advice: str) -> None:
@@ -101,8 +101,17 @@ def _of_unknown_callers() -> list[Transaction]:
 
 def _stands_still(transaction: Transaction) -> bool:
     """A transaction that has ended or goes on is not waiting for anybody."""
-    is_silent = now_ms() - transaction.used_ms >= waits.DEFAULT_WAIT_MS
-    return is_silent and transaction.is_open() and transaction in blocking
+    return _is_silent(transaction) and transaction.is_open() and transaction in blocking
+
+
+def _may_stand_still(connection: object) -> bool:
+    """Its unheard statements may have written."""
+    transaction = Transaction.of(connection)
+    return not transaction or _is_silent(transaction)
+
+
+def _is_silent(transaction: Transaction) -> bool:
+    return now_ms() - transaction.used_ms >= waits.DEFAULT_WAIT_MS
 
 
 def _end_endless_waits() -> None:

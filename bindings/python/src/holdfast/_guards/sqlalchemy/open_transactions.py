@@ -16,9 +16,10 @@ from . import database, history
 from .unflushed import Unsent, is_clean, sessions_of
 
 
-def has_unheard_transaction() -> bool:
-    """Return whether SQLAlchemy has an open transaction that had begun before Holdfast listened."""
-    return "sqlalchemy" in sys.modules and any((root := each()) and root.is_active for each in _unheard())
+def unheard_connections() -> list[Any]:
+    """Return those of SQLAlchemy whose open transaction had begun before Holdfast listened."""
+    roots = [each() for each in _unheard()] if "sqlalchemy" in sys.modules else []
+    return [root.connection for root in roots if root and root.is_active]
 
 
 @cache
