@@ -4,26 +4,23 @@
  * keeps no trace of such a read, and one of Holdfast's own could deadlock the program. So another connection tells
  * which is newer. It reads uncommitted rows, which include the transaction's own writes, and it locks nothing.
  */
-import { librarySession } from '../../drivers/libraries';
-import { hasMethod, type Session } from '../../drivers/session';
+import { hasMethod } from '../../drivers/session';
 import { HoldfastError } from '../../error';
 import { DEFAULT_WAIT } from '../../limit';
-import { selectText } from '../../sql/statements';
 import { within } from '../../timers';
 import type { Group } from './groups';
 import type { Connection, EntityManager } from './types';
 
-const SERVER = "CONCAT_WS(':', @@hostname, @@port, @@server_id, DATABASE())";
+const SERVER = "SELECT CONCAT_WS(':', @@hostname, @@port, @@server_id, DATABASE()) AS server";
 
 /** Calls `read` with a group whose fork sees the latest rows. */
 export type ReadLatest = <T>(group: Group, read: (latest: Group) => Promise<T>) => Promise<T>;
 
-export function latestReader(em: EntityManager, session: Session): ReadLatest {
+export function latestReader(em: EntityManager): ReadLatest {
   return async (group, read) => {
-    const server = await selectText(session, SERVER);
+    const server = await serverOf(em, em.getTransactionContext());
     const reading = readUncommitted(em, async (transaction) => {
-      const other = await selectText(librarySession(transaction) as Session, SERVER);
-      if (other !== server) throw new Error('it has reached another server or database');
+      if ((await serverOf(em, transaction)) !== server) throw new Error('it has reached another server or database');
       const fork = em.fork({});
       fork.schema = undefined;
       fork.setTransactionContext(transaction);
@@ -33,6 +30,11 @@ export function latestReader(em: EntityManager, session: Session): ReadLatest {
     if (!answer) throw doubt(group);
     return answer.value;
   };
+}
+
+async function serverOf(em: EntityManager, transaction?: object): Promise<string> {
+  const [row] = await em.getConnection('write').execute(SERVER, [], 'all', transaction);
+  return String(row.server);
 }
 
 function doubt({ meta }: Group, cause?: unknown): HoldfastError {

@@ -73,7 +73,7 @@ export class EntityRenewal implements Renewal {
   }
 
   async finish({ noneSince, horizon, isFirst }: Holders): Promise<void> {
-    if (this.session.dialect === 'mysql' && !isFirst) this.#readLatest = latestReader(this.em, this.session);
+    if (this.session.dialect === 'mysql' && !isFirst) this.#readLatest = latestReader(this.em);
     const rows = await this.#renewDueRows(noneSince);
     // A new value may stem from this transaction's own SQL, which a rollback would undo.
     const unchanged = rows.groups.flatMap(({ members }) => members.filter((entity) => !rows.changed.has(entity)));

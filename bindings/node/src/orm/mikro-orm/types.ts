@@ -52,6 +52,7 @@ export interface Subscriber {
 
 export interface Connection {
   transactional<T>(body: (transaction: object) => Promise<T>, options?: { isolationLevel: string }): Promise<T>;
+  execute(sql: string, parameters: unknown[], method: 'all', transaction?: object): Promise<Data[]>;
   close(): Promise<void>;
   ensureConnection(): Promise<void>;
   getKnex?(): object;
