@@ -49,6 +49,10 @@
       <scope>provided</scope>
     </dependency>
     <dependency>
+      <groupId>io.projectreactor</groupId><artifactId>reactor-core</artifactId><version>3.7.19</version>
+      <scope>provided</scope>
+    </dependency>
+    <dependency>
       <groupId>io.micrometer</groupId><artifactId>micrometer-core</artifactId><version>1.15.12</version>
       <scope>provided</scope>
     </dependency>

@@ -12,6 +12,7 @@ import java.lang.annotation.RetentionPolicy;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
 import java.util.stream.Stream;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.Test;
@@ -125,9 +126,26 @@ class RefusalTest {
     }
 
     @Refused("asynchronous")
-    static class Asynchronous {
+    static class Unobservable {
         @Locked(key = "'name'")
+        Future<String> work() {
+            return null;
+        }
+    }
+
+    @Refused("give lockOnly")
+    static class AsynchronousTransaction {
+        @Locked(key = "'name'")
+        @Transactional("transactionManager")
         CompletableFuture<String> work() {
+            return null;
+        }
+    }
+
+    @Refused("would have no result")
+    static class SkipsAValue {
+        @Locked(key = "'name'", skipIfBusy = true)
+        Mono<String> work() {
             return null;
         }
     }

@@ -38,16 +38,6 @@ class KotlinTest {
         }
     }
 
-    @Metadata
-    static class Mixed {
-        @Locked(key = "'wallet'")
-        public void deposit() {}
-
-        public Object handle(Continuation<String> continuation) {
-            return "paid";
-        }
-    }
-
     @Test
     void aDeferredResultIsRefused() {
         for (Class<?> bean : List.of(Deferring.class, Listing.class)) {
@@ -57,15 +47,8 @@ class KotlinTest {
     }
 
     @Test
-    void theRefusalOfASuspendFunctionLeadsToAnotherBean() {
+    void aSuspendFunctionNeedsTheBridgeToReactor() {
         application.withBean(Suspending.class, Suspending::new)
-                .run(context -> assertThat(context).getFailure().hasMessageContaining("function of another bean"));
-    }
-
-    @Test
-    void aSuspendFunctionBesideALockNeedsTheSwitch() {
-        var mixed = application.withBean(Mixed.class, Mixed::new);
-        mixed.run(context -> assertThat(context).getFailure().hasMessageContaining("Mixed has both coroutines"));
-        mixed.withPropertyValues("holdfast.check-self-calls=false").run(context -> assertThat(context).hasNotFailed());
+                .run(context -> assertThat(context).getFailure().hasMessageContaining("coroutines-reactor"));
     }
 }

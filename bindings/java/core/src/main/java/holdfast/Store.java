@@ -238,8 +238,7 @@ public final class Store implements AutoCloseable {
     }
 
     /**
-     * Like {@link #lockAll}, without a waiting thread, as {@link #lockAsync} describes. A wait for several names
-     * occupies a thread of the agent.
+     * Like {@link #lockAll}, without a waiting thread, as {@link #lockAsync} describes.
      *
      * @param names 1 to 1,000 names
      * @param options those of {@link #lock}

@@ -81,6 +81,17 @@ class LazyOpenOnRedis {
     }
 
     @Test
+    void anAsynchronousCallWaitsForTheServerUnlessItIsCancelled() throws Exception {
+        Future<Grant> cancelled = store.lockAsync("a", LONG_WAIT);
+        Future<Grant> patient = store.lockAsync("a", LONG_WAIT);
+        until(() -> store.metrics().value("holdfast_client_waiting") == 2);
+        cancelled.cancel(false);
+        until(() -> store.metrics().value("holdfast_client_waiting") == 1);
+        startRedis("swordfish");
+        patient.get().close();
+    }
+
+    @Test
     void aStoreThatWasNeverUsedHasNoAgent() {
         assertEquals(0, countChildren());
         assertTrue(store.close(Duration.ZERO));

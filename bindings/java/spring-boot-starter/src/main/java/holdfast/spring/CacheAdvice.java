@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 package holdfast.spring;
 
+import holdfast.internal.base.WaitFuture;
 import java.lang.reflect.AccessibleObject;
 import java.lang.reflect.Method;
 import java.util.Arrays;
@@ -65,6 +66,11 @@ record CacheAdvice(
         return operations.stream().allMatch(CacheEvictOperation.class::isInstance);
     }
 
+    /** Runs the advice as Spring would, around the rest of the call. */
+    Object around(MethodInvocation call, WaitFuture.Outcome<Object> rest) throws Throwable {
+        return interceptor.invoke(new Replay(call.getThis(), call.getMethod(), call.getArguments(), rest));
+    }
+
     /** Runs the evictions that have beforeInvocation. Those are all that Spring runs for a method that throws. */
     void before(MethodInvocation invocation) {
         if (operations.stream().noneMatch(CacheAdvice::isEarly)) return;
@@ -96,7 +102,8 @@ record CacheAdvice(
         return operation instanceof CacheEvictOperation eviction && eviction.isBeforeInvocation();
     }
 
-    private static void replay(CacheInterceptor interceptor, MethodInvocation call, Supplier<Object> outcome) {
+    private static void replay(
+            CacheInterceptor interceptor, MethodInvocation call, WaitFuture.Outcome<Object> outcome) {
         try {
             interceptor.invoke(new Replay(call.getThis(), call.getMethod(), call.getArguments(), outcome));
         } catch (Throwable e) {
@@ -104,11 +111,11 @@ record CacheAdvice(
         }
     }
 
-    /** A call that has this outcome without running its method. */
-    private record Replay(Object getThis, Method getMethod, Object[] getArguments, Supplier<Object> outcome)
+    /** A call that has this outcome, instead of going on through the proxy. */
+    private record Replay(Object getThis, Method getMethod, Object[] getArguments, WaitFuture.Outcome<Object> outcome)
             implements MethodInvocation {
         @Override
-        public Object proceed() {
+        public Object proceed() throws Throwable {
             return outcome.get();
         }
 

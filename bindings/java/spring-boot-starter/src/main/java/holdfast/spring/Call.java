@@ -3,10 +3,14 @@ package holdfast.spring;
 
 import holdfast.HoldfastException;
 import holdfast.Option;
+import holdfast.internal.base.Interrupts;
 import java.lang.reflect.UndeclaredThrowableException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
 import org.springframework.aop.ProxyMethodInvocation;
 
 /** One call of an annotated method, with its keys evaluated. */
@@ -25,6 +29,7 @@ final class Call {
 
     private final ProxyMethodInvocation invocation;
     private final CacheChange cache;
+    private final boolean awaitsFuture;
     private final Duration wait;
     private final Runnable beforeMethod;
     private final long beganNanos = System.nanoTime();
@@ -33,6 +38,7 @@ final class Call {
     Call(Settings settings, CacheAdvice cache, ProxyMethodInvocation invocation, Duration wait, Runnable beforeMethod) {
         this.invocation = invocation;
         this.cache = new CacheChange(cache, settings.hasTransactionLock());
+        awaitsFuture = settings.completion == Completion.AWAITED_FUTURE;
         this.wait = wait;
         this.beforeMethod = beforeMethod;
         String prefix = settings.prefixes.get().current();
@@ -75,12 +81,25 @@ final class Call {
 
     private Object invoke() throws Exception {
         try {
-            return cache.around(invocation.invocableClone(), ownsTransaction);
+            Object result = cache.around(invocation.invocableClone(), ownsTransaction);
+            if (awaitsFuture && result instanceof Future<?> work) awaitEnd(work);
+            return result;
         } catch (Exception | Error e) {
             throw e;
         } catch (Throwable e) {
             throw new UndeclaredThrowableException(e);
         }
+    }
+
+    /** An interrupt does not stop that work, so it must not end the lock. Spring passes on the future's outcome. */
+    private static void awaitEnd(Future<?> work) {
+        Interrupts.outlast(() -> {
+            try {
+                return work.get();
+            } catch (ExecutionException | CancellationException e) {
+                return null;
+            }
+        });
     }
 
     /** Ends a call that has this result for its caller, and returns it. */

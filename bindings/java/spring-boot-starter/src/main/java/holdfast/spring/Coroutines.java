@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: MIT
 package holdfast.spring;
 
+import holdfast.spring.internal.selfcalls.OwnCalls;
 import java.util.Arrays;
+import java.util.List;
 import org.springframework.core.KotlinDetector;
 import org.springframework.util.ReflectionUtils;
 
@@ -10,10 +12,24 @@ final class Coroutines {
     static final String REMEDY = "annotate a plain function of another bean, and call it inside "
             + "withContext(Dispatchers.IO), since a call from its own bean takes no lock";
 
-    static final String PROBLEM =
-            " has both coroutines and methods with Holdfast's annotations, so a call could miss its lock; " + REMEDY;
-
     private Coroutines() {}
+
+    /** Returns a message for each annotated method that the class calls. The receiver may be the bean itself. */
+    static List<String> ownCallsIn(Class<?> type) {
+        return OwnCalls.in(type, Methods.annotatedIn(type)).stream()
+                .map(method -> type.getName() + " has coroutines, and calls its annotated " + method.getName()
+                        + "(), which could miss its lock; call it only from another bean")
+                .toList();
+    }
+
+    static boolean isFlow(Class<?> type) {
+        return type.getName().equals("kotlinx.coroutines.flow.Flow");
+    }
+
+    /** Spring can adapt this type, but its work goes on after a subscriber's cancellation. */
+    static boolean isRunningJob(Class<?> type) {
+        return type.getName().equals("kotlinx.coroutines.Deferred");
+    }
 
     static boolean areIn(Class<?> type) {
         return KotlinDetector.isKotlinType(type)

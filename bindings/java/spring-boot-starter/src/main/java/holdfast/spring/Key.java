@@ -150,13 +150,14 @@ final class Key {
         }
     }
 
+    /** Kotlin gives no name to the last parameter of a suspend function. */
     private Map<String, Class<?>> variables() {
         String[] names = PARAMETERS.getParameterNames(method);
         Map<String, Class<?>> variables = new HashMap<>(Map.of("#this", Object.class));
         for (int i = 0; i < method.getParameterCount(); i++) {
             Class<?> type = method.getParameterTypes()[i];
             variables.putAll(Map.of("#p" + i, type, "#a" + i, type));
-            if (names != null) variables.put("#" + names[i], type);
+            if (names != null && i < names.length) variables.put("#" + names[i], type);
         }
         return variables;
     }

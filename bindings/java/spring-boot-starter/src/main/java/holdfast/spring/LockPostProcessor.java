@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.springframework.aop.Advisor;
@@ -103,7 +104,7 @@ final class LockPostProcessor implements SmartInstantiationAwareBeanPostProcesso
     /** It needs the proxy as Spring has made it. */
     private List<String> selfCallsOf(Object bean, Class<?> type) {
         if (!switches.checksSelfCalls() || !(bean instanceof Advised proxy)) return List.of();
-        if (Coroutines.areIn(type)) return List.of(type.getName() + Coroutines.PROBLEM);
+        if (Coroutines.areIn(type)) return Coroutines.ownCallsIn(type);
         return selfCalls.computeIfAbsent(
                 type, each -> SelfCalls.in(each, method -> TransactionAdvice.writableAttribute(proxy, method, each)));
     }
@@ -112,27 +113,40 @@ final class LockPostProcessor implements SmartInstantiationAwareBeanPostProcesso
         Methods.requireLockable(method, type);
         Advised proxy = requireProxy(bean, method, type);
         TransactionAdvice found = findOrImplyTransaction(proxy, method, type);
+        if (found != null && Completion.of(method) != Completion.RETURN) found.requireNoGuardNeeded(method);
         TransactionAdvice transaction = found != null && runsTransaction(found, method) ? found : null;
         Settings settings = new Settings(method, beans, transaction != null);
         if (transaction != null) transaction.requireGuardable(settings.isOnce());
         else if (switches.hasGuards() && !settings.isLockOnly()) ForeignTransactions.requireNoneOn(method);
 
-        Supplier<Runner> runner = SingletonSupplier.of(
-                () -> explained(method, () -> beans.getBean(Runners.class).of(settings, type, transaction)));
-        checkAtEndOfStart(runner);
-        checkAtEndOfStart(settings.prefixes);
-        Supplier<Standbys> standbys = SingletonSupplier.of(() -> beans.getBean(Standbys.class));
         Advisor next = found != null ? found.advisor() : placeholderOf(proxy);
         if (transaction == null) next = outermostTransaction(proxy, next, method, type);
         CacheAdvice cache = settings.hasTransactionLock()
                 ? CacheAdvice.findEvicting(proxy, method, type, beans)
                 : CacheAdvice.findBefore(next, proxy, method, type, beans);
         if (cache != null) exclude(proxy, cache.advisor(), method, type);
-        LockAdvice advice = new LockAdvice(settings, cache, translation, runner, standbys, () -> observer);
-        Advisor advisor = new MethodAdvisor(method, type, advice);
+        Advisor advisor = new MethodAdvisor(method, type, newAdvice(settings, cache, type, transaction));
+        checkAtEndOfStart(settings.prefixes);
         proxy.addAdvisor(proxy.indexOf(next), advisor);
         if (transaction != null) adviseTransaction(proxy, transaction, method, type);
         return advisor;
+    }
+
+    private MethodInterceptor newAdvice(
+            Settings settings, CacheAdvice cache, Class<?> type, TransactionAdvice transaction) {
+        if (settings.completion.isAsync()) {
+            return new AsyncAdvice(settings, cache, translation, fromRunners(settings, all -> all.termsOf(settings)));
+        }
+        Supplier<Runner> runner = fromRunners(settings, all -> all.of(settings, type, transaction));
+        Supplier<Standbys> standbys = SingletonSupplier.of(() -> beans.getBean(Standbys.class));
+        return new LockAdvice(settings, cache, translation, runner, standbys, () -> observer);
+    }
+
+    private <T> Supplier<T> fromRunners(Settings settings, Function<Runners, T> choice) {
+        Supplier<T> part = SingletonSupplier.of(
+                () -> explained(settings.method, () -> choice.apply(beans.getBean(Runners.class))));
+        checkAtEndOfStart(part);
+        return part;
     }
 
     /** Otherwise the lock lies around Spring's own advice, as it does around a method without a transaction. */

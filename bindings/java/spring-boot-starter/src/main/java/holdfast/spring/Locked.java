@@ -49,8 +49,22 @@ import java.lang.annotation.Target;
  * your choice. A transaction that has completed, as in a listener after the commit, counts as absent. An interrupt ends
  * the wait with {@code HF_CANCELLED}, and the thread stays interrupted.
  *
+ * <p><b>An asynchronous method</b> returns a {@code CompletionStage}, a {@code CompletableFuture} or a reactive type
+ * such as {@code Mono} and {@code Flux}, or is a {@code suspend} function. Its call waits without a thread, and is not
+ * re-entrant. The method is then called on a virtual thread, without its caller's thread-local values, and only
+ * transactions that begin there before it returns are guarded. The lock lasts until the result completes or fails.
+ *
+ * <ul>
+ *   <li>A reactive type locks for each subscription, and needs Reactor. A cancellation ends the lock at once, even
+ *       if code that ignores it, or a commit, is still running.
+ *   <li>Cancelling a future withdraws the wait. It cannot stop work that has begun, which therefore keeps its lock.
+ *   <li>With {@code @Async}, the executor's thread waits for the lock, calls the method, and waits for its future.
+ *   <li>A writable transaction of the method, or of its caller, can have no guard. It is refused unless the method has
+ *       {@link #lockOnly}. The lock then ends after the commit of the method's own transaction.
+ * </ul>
+ *
  * <p>The application does not start if the annotation cannot take effect, as on a method that is private, static or
- * final, or that returns a future. Nor does it start if the bean calls the method itself, because that call would miss
+ * final, or that returns a stream. Nor does it start if the bean calls the method itself, because that call would miss
  * Spring's proxy, and take no lock.
  *
  * <p>Durations are written as in Spring Boot's properties, such as {@code 500ms}, {@code 3s} or {@code PT1M}. Each
@@ -107,8 +121,9 @@ public @interface Locked {
     String waitAtMost() default "";
 
     /**
-     * Whether a call that finds the lock busy returns without running the method, which must be {@code void}. Such a
-     * call first waits for the lock only if you give {@link #waitAtMost}.
+     * Whether a call that finds the lock busy returns without running the method, which must be {@code void},
+     * or give no value, as {@code Mono<Void>} does. Such a call first waits for the lock only if you give
+     * {@link #waitAtMost}.
      *
      * @return false to throw {@link holdfast.HoldfastException.Busy}
      */

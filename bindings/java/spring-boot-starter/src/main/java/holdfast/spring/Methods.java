@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.springframework.core.KotlinDetector;
+import org.springframework.core.MethodParameter;
 import org.springframework.core.ReactiveAdapterRegistry;
 import org.springframework.core.annotation.AnnotatedElementUtils;
 import org.springframework.core.annotation.AnnotationUtils;
@@ -101,18 +102,27 @@ final class Methods {
         if (isOfPackage && !method.getDeclaringClass().getPackageName().equals(type.getPackageName())) {
             throw new IllegalArgumentException("the proxy of " + type.getName() + " cannot see it; make it public");
         }
-        if (KotlinDetector.isSuspendingFunction(method)) {
-            throw new IllegalArgumentException(
-                    "it is a suspend function, so its work would go on after the release; " + Coroutines.REMEDY);
-        }
-        if (isDeferred(method.getReturnType())) {
-            throw new IllegalArgumentException("it is reactive, asynchronous or lazy, so its work would go on after "
-                    + "the release; annotate a method that returns when its work has ended");
-        }
+        requireKnownEnd(method);
         if (UNPROXIED.stream().anyMatch(annotation -> has(method, annotation))) {
             throw new IllegalArgumentException("Spring calls it without the proxy, as a part of the bean's life "
                     + "cycle; move the work to a listener of ApplicationReadyEvent, or to another bean");
         }
+    }
+
+    private static void requireKnownEnd(Method method) {
+        boolean isFollowed = isOnlyLocked(method) && Completion.of(method) != Completion.RETURN;
+        boolean isSuspending = KotlinDetector.isSuspendingFunction(method);
+        if (isSuspending && !isFollowed) {
+            throw new IllegalArgumentException("it is a suspend function, which can have only @Locked, and needs "
+                    + "kotlinx-coroutines-reactor for that; otherwise " + Coroutines.REMEDY);
+        }
+        Class<?> result = new MethodParameter(method, -1).getParameterType();
+        boolean isLazy =
+                isSuspending ? !Coroutines.isFlow(result) && isDeferred(result) : !isFollowed && isDeferred(result);
+        if (!isLazy) return;
+        throw new IllegalArgumentException("it is reactive, asynchronous or lazy, so its work would go on after the "
+                + "release; annotate a method that returns when its work has ended, or give only @Locked to one that "
+                + "returns a CompletionStage, a Mono or a Flux");
     }
 
     private static boolean isDeferred(Class<?> type) {

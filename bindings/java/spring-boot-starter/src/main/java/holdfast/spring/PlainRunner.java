@@ -16,6 +16,8 @@ import org.springframework.util.Assert;
 
 /** Runs a method that has no transaction of its own. The store keeps the mark. */
 class PlainRunner implements Runner {
+    static final String MOCKED_STORE = "the Store is a mock, which cannot lock; test with holdfast.url=memory: instead";
+
     private final Store store;
     private final Settings settings;
     final SpringLocks locks;
@@ -102,7 +104,7 @@ class PlainRunner implements Runner {
     /** The thread owns the lock, so the method can enter it again through {@link Store#asLock}. */
     private void acquire(String name, Call call, HeldLocks held) throws InterruptedException {
         ThreadLock lock = store.asLock(name, call.withWait(settings.lockOptions));
-        Assert.state(lock != null, "the Store is a mock, which cannot lock; test with holdfast.url=memory: instead");
+        Assert.state(lock != null, MOCKED_STORE);
         GrantState kept = locks.keptGrant(name);
         if (kept != null) {
             held.grants.add(kept);

@@ -72,6 +72,11 @@ final class Runners {
         return new JoiningRunner(locks, outer, settings, requiresNew, alone);
     }
 
+    AsyncCall.Terms termsOf(Settings settings) {
+        if (owner != null) owner.require(Methods.nameOf(settings.method));
+        return new AsyncCall.Terms(store, locks, settings);
+    }
+
     LockingManager locking(PlatformTransactionManager manager) {
         Assert.state(hasGuards, WithoutGuards.NO_TRANSACTION_LOCK);
         SpringLocks inMemory = databases.isInMemory(manager) ? locks : null;

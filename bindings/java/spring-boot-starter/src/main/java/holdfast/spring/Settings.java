@@ -42,6 +42,7 @@ final class Settings {
     }
 
     final Method method;
+    final Completion completion;
     final List<Option> lockOptions = new ArrayList<>();
 
     final Duration wait;
@@ -64,6 +65,7 @@ final class Settings {
     Settings(Method method, ConfigurableBeanFactory beans, boolean isTransactional) {
         this.method = method;
         this.beans = beans;
+        completion = Completion.of(method);
         prefixes = SingletonSupplier.of(() -> beans.getBean(Prefixes.class));
         locked = AnnotatedElementUtils.findMergedAnnotation(method, Locked.class);
         transactionLock = AnnotatedElementUtils.findMergedAnnotation(method, TransactionLock.class);
@@ -141,7 +143,7 @@ final class Settings {
     }
 
     private WhenBusy readWhenBusy() {
-        boolean isVoid = method.getReturnType() == void.class;
+        boolean isVoid = completion.hasNoValue(method);
         if (locked != null && locked.skipIfBusy() || once != null && once.skipIfBusy()) {
             require(isVoid, "a skipped call would have no result; make the method void, or remove skipIfBusy");
             return WhenBusy.SKIP;

@@ -113,6 +113,14 @@ record TransactionAdvice(
         }
     }
 
+    /** For a method whose work ends after its return. Throws IllegalArgumentException if its transaction can write. */
+    void requireNoGuardNeeded(Method method) {
+        if (!needsTransaction() || attribute.isReadOnly() || Methods.isLockOnly(method)) return;
+        throw new IllegalArgumentException("it is reactive or asynchronous, so its transaction can have no guard; "
+                + "give lockOnly, which holds the lock until after the commit, but refuses no late holder; with JDBC, "
+                + "call a @Transactional method of another bean instead, which is guarded");
+    }
+
     private boolean hasNoRollbackRule() {
         return attribute instanceof RuleBasedTransactionAttribute rules
                 && rules.getRollbackRules().stream().anyMatch(NoRollbackRuleAttribute.class::isInstance);

@@ -28,8 +28,12 @@ record Translation(boolean isOn) {
         try {
             return call.run();
         } catch (HoldfastException.Busy | HoldfastException.Retry e) {
-            throw isOn ? new Translated(e) : e;
+            throw of(e);
         }
+    }
+
+    RuntimeException of(HoldfastException conflict) {
+        return isOn ? new Translated(conflict) : conflict;
     }
 
     /** Runs the work of a call, whose retries and metrics must see the original error of an inner call. */

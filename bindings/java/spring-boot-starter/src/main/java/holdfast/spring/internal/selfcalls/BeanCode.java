@@ -102,10 +102,14 @@ final class BeanCode {
         try (InputStream file = code.getResourceAsStream(ClassUtils.getClassFileName(code))) {
             new ClassReader(file).accept(visitorOf(bean, code), ClassReader.SKIP_DEBUG | ClassReader.EXPAND_FRAMES);
         } catch (IOException | RuntimeException | LinkageError e) {
-            String text = "cannot look for calls from the same bean in " + code.getName() + ", because its class file "
-                    + "is unreadable; check those calls yourself, and set holdfast.check-self-calls=false";
-            throw new IllegalStateException(text, e);
+            throw unreadable(code.getName(), e);
         }
+    }
+
+    static IllegalStateException unreadable(String name, Throwable cause) {
+        String text = "cannot look for calls from the same bean in " + name + ", because its class file "
+                + "is unreadable; check those calls yourself, and set holdfast.check-self-calls=false";
+        return new IllegalStateException(text, cause);
     }
 
     private ClassVisitor visitorOf(Class<?> bean, Class<?> code) {
