@@ -13,8 +13,13 @@ import java.util.List;
  */
 public final class WriteWatch {
     public static final long UNKNOWN = -1;
-    private static final String POSTGRESQL_ROWS = "SELECT sum(n_tup_ins + n_tup_upd + n_tup_del) "
-            + "FROM pg_stat_xact_all_tables WHERE current_setting('track_counts')::boolean";
+    private static final String POSTGRESQL_ROWS =
+            "SELECT sum(n_tup_ins + n_tup_upd + n_tup_del) FROM pg_stat_xact_all_tables WHERE ";
+    private static final String IS_COUNTING = "current_setting('track_counts')::boolean";
+    /** Druid's wall filter refuses that function. This form is slower, because it lists all settings. */
+    private static final String IS_COUNTING_FOR_DRUID =
+            "(SELECT setting FROM pg_settings WHERE name = 'track_counts') = 'on'";
+
     private static final String MYSQL_STATEMENTS =
             "SHOW SESSION STATUS WHERE Variable_name REGEXP '^Com_(insert|update|delete|replace|load)'";
 
@@ -69,7 +74,7 @@ public final class WriteWatch {
             Database database = new Database(connection);
             Object sum = database.isMysql
                     ? database.query(MYSQL_STATEMENTS, WriteWatch::sum)
-                    : database.ask(POSTGRESQL_ROWS);
+                    : database.ask(POSTGRESQL_ROWS + (database.isBehindDruid() ? IS_COUNTING_FOR_DRUID : IS_COUNTING));
             return sum == null ? UNKNOWN : Long.parseLong(sum.toString());
         } catch (HoldfastException e) {
             return SqlErrors.openStreamOf(e) instanceof Long stream ? UNKNOWN - 1 - stream : UNKNOWN;
