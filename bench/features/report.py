@@ -13,7 +13,7 @@ SUMMARY = [
     "transaction lock of 200", "guard of 1", "key, 50 B", "protected rows, 1,000", "list of 5,000 locks",
 ]  # fmt: skip
 SUMMARY_OF_PEERS = {
-    "redis": ["mutex", "crowd of 64 callers", "hand-over", "set of 100"],
+    "redis": ["mutex", "crowd of 64 callers", "hand-over", "set of 100", "asynchronous mutex"],
     REPLICATED: ["mutex", "crowd of 64 callers", "set of 100"],
     "postgresql": ["mutex", "transaction lock of 1", "transaction lock of 200"],
 }

@@ -108,6 +108,8 @@ FEATURES = [
     Feature("crowd of 64 callers", Task("mutex", name=NEW, callers=64), peer_on_redis, LIBRARIES, STORES),
     Feature("mutex", Task("mutex"), lock_peer, stores=STORES),
     *(Feature(kind, Task(kind), lock_peer) for kind in ("fair", "reader", "writer", "semaphore")),
+    Feature("asynchronous mutex", Task("async"), peer_on_redis, ("java",)),
+    Feature("asynchronous crowd", Task("async", name=NEW, callers=64), peer_on_redis, ("java",), ("redis",)),
     Feature("hand-over", Task("mutex"), peer_on_redis, LIBRARIES, STORES),
     *(Feature(f"set of {n}", Task("set", n), lock_peer, LIBRARIES, STORES) for n in (10, 100)),
     *(Feature(f"re-entry, {n} deep", Task("reenter", n), peer_on_redis, ("c", "python", "java")) for n in (1, 10)),

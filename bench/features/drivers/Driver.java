@@ -67,6 +67,7 @@ public class Driver {
             case "writer" -> use(store.writeLock(name), call);
             case "semaphore" -> use(store.semaphore(name, 5), call);
             case "set" -> use(store.lockAll(call.names()), call);
+            case "async" -> store.lockAsync(name).thenCompose(Grant::closeAsync).thenApply(_ -> 1L).join();
             case "reenter" -> use(store.asLock(name), call.size, call);
             case "once" -> once(call, Option.keep(Duration.ofHours(1)));
             case "period" -> once(call, Option.every("0 3 * * *"), Option.zone(ZoneId.of("UTC")));
@@ -81,6 +82,7 @@ public class Driver {
             case "peer-writer" -> use(redisson.getReadWriteLock(name).writeLock(), 0, call);
             case "peer-semaphore" -> peerSemaphore(call);
             case "peer-set" -> use(multiLock(call), 0, call);
+            case "peer-async" -> peerAsync(call);
             case "peer-reenter" -> use(redisson.getLock(name), call.size, call);
             default -> throw new IllegalArgumentException(call.operation);
         };
@@ -99,6 +101,14 @@ public class Driver {
         } finally {
             lock.unlock();
         }
+    }
+
+    // An asynchronous caller has no thread, so it gives Redisson a number in its place.
+    static long peerAsync(Call call) {
+        var lock = redisson.getLock(call.name);
+        long owner = serial.incrementAndGet();
+        lock.lockAsync(owner).thenCompose(_ -> lock.unlockAsync(owner)).toCompletableFuture().join();
+        return 1;
     }
 
     // This is the faster of Redisson's two forms. It keeps all names in one key.

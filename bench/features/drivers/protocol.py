@@ -13,6 +13,7 @@ A reply begins with "ok". After an error, the driver replies "failed TEXT" and e
 run, unless the list says otherwise. Several locks have the names NAME:0, NAME:1 and so on.
 
     mutex, fair, reader, writer, semaphore      take and release that lock
+    async                   take and release a mutex through futures (only in Java)
     set, reenter            take SIZE locks at once, or take a mutex SIZE more times
     once, period            do work once, with a result of SIZE bytes, which is checked, or once a day
     lock-in, guard          commit SQL under SIZE transaction locks, or under SIZE locks of the store with their guard
