@@ -206,10 +206,30 @@ probing: BEGIN
     END IF;
 END
 ----
+-- Fails with the error 1020 if the snapshot has missed a reader of a name whose row the caller has locked. shared_lock.sql
+-- describes the rows. The read stops at the gate, and so locks no gap of another name.
+CREATE PROCEDURE IF NOT EXISTS holdfast_check_readers(digest VARBINARY(32))
+BEGIN
+    DECLARE lowest VARBINARY(51) DEFAULT CONCAT(_binary'#holdfast-readers-', digest);
+    DECLARE gate VARBINARY(51) DEFAULT CONCAT(lowest, _binary'~');
+    DECLARE newest, seen BIGINT;
+
+    /*M! SET STATEMENT innodb_snapshot_isolation = ON FOR */
+    SELECT SUM(CRC32(CONCAT(name, keep_ms, expires_at))) INTO newest FROM holdfast_done FORCE INDEX (PRIMARY)
+    WHERE name > lowest AND name < gate LOCK IN SHARE MODE;
+    IF TRUE /*M! AND FALSE */ THEN
+        SELECT SUM(CRC32(CONCAT(name, keep_ms, expires_at))) INTO seen FROM holdfast_done WHERE name > lowest AND name < gate;
+        IF NOT (seen <=> newest) THEN
+            SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1020;
+        END IF;
+    END IF;
+END
+----
 -- On MySQL, fails with the error 1020 if the snapshot does not show a row that the caller has locked, and whose `uses` is `newest`.
+-- On both servers, it does so if the snapshot has missed a reader.
 -- It may free the row and lock it again, within what is left of the wait. The caller restores innodb_lock_wait_timeout.
 --
--- A row that has had no holder, or that this connection has signed, needs no such check.
+-- A row that has had no holder, or that this connection has signed, needs no such check, unless its name has had readers.
 CREATE PROCEDURE IF NOT EXISTS holdfast_check_snapshot(digest VARBINARY(32), INOUT newest BIGINT, began DATETIME(3), wait_ms BIGINT)
 checking: BEGIN
     DECLARE seen BIGINT;
@@ -220,6 +240,12 @@ checking: BEGIN
         IF seen = 0 THEN
             LEAVE checking;
         END IF;
+    END IF;
+    IF newest & 33554432 THEN
+        CALL holdfast_check_readers(digest);
+    END IF;
+    IF FALSE /*M! OR TRUE */ THEN
+        LEAVE checking;
     END IF;
     SELECT MAX(uses) INTO seen FROM holdfast_guards WHERE name = digest;
     IF (seen = newest) IS NOT TRUE THEN
@@ -431,8 +457,8 @@ END
 -- A client puts a = there if it checks the holders since the snapshot itself: see src/guards/mysql/snapshots.md.
 --
 -- It signs the row with its connection, so that take-over can find the holder. The signature is in `uses`: from the
--- highest bit down, 5 bits count the signatures, 32 are the connection, and 26 count the guards. The server's name is
--- mixed in, so that a row which is being replicated names no connection here.
+-- highest bit down, 5 bits count the signatures, 32 are the connection, and 1 tells of readers, and 25 count the guards. The server's
+-- name is mixed in, so that a row which is being replicated names no connection here.
 CREATE PROCEDURE IF NOT EXISTS holdfast_join(stamps LONGTEXT CHARACTER SET utf8mb4 COLLATE utf8mb4_bin, wait_ms BIGINT)
 COMMENT 'revision 03'
 BEGIN
@@ -486,7 +512,10 @@ BEGIN
                     ELSEIF @holdfast_snapshot = 'waived' THEN -- a snapshot shows each row that its own transaction has changed
                         /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
                         UPDATE holdfast_guards SET used_s = used_s + 1 WHERE name = digest;
-                    ELSEIF /*M! FALSE AND */ newest >> 26 & 4294967295 <> signature AND newest > 0 THEN
+                        IF newest & 33554432 THEN
+                            CALL holdfast_check_readers(digest);
+                        END IF;
+                    ELSEIF newest & 33554432 OR /*M! FALSE AND */ newest >> 26 & 4294967295 <> signature AND newest > 0 THEN
                         CALL holdfast_check_snapshot(digest, newest, began, wait_ms);
                     END IF;
                 END;
@@ -494,7 +523,8 @@ BEGIN
             -- It admits the same stamp, or a higher one that is recent. MariaDB pays for each mention of a variable here.
             /*M! SET STATEMENT innodb_snapshot_isolation = ON FOR */
             UPDATE holdfast_guards
-            SET stamp = mine, used_s = UNIX_TIMESTAMP(), uses = (((uses >> 58) + 1) MOD 31) << 58 | signature << 26 | ((uses + 1) & 33554431)
+            SET stamp = mine, used_s = UNIX_TIMESTAMP(),
+                uses = (((uses >> 58) + 1) MOD 31) << 58 | signature << 26 | uses & 33554432 | ((uses + 1) & 33554431)
             WHERE name = digest AND STRCMP(mine, stamp) IN (0, UNIX_TIMESTAMP() - SUBSTR(mine, 58, 10) BETWEEN -86400 AND 604799);
             IF ROW_COUNT() <> 1 THEN
                 CALL holdfast_explain_stamp(mine);
@@ -1075,6 +1105,7 @@ END
 ----
 -- Locks the rows, and signs them as holdfast_join does. It makes their stamps stale, except for those of this transaction:
 -- the highest id with the same fence and time refuses the last holder from a store, and admits all later ones.
+-- holdfast_begin_shared adds 4 to `permits`, because it has already locked the rows and set @holdfast_snapshot.
 CREATE PROCEDURE IF NOT EXISTS holdfast_begin_work(tag VARBINARY(255), digests LONGBLOB, stamps LONGBLOB, wait_ms BIGINT, permits INT)
 COMMENT 'revision 03'
 BEGIN
@@ -1095,7 +1126,9 @@ BEGIN
     ELSEIF @holdfast_session_wait IS NOT NULL THEN
         CALL holdfast_end_work('-', 0);
     END IF;
-    IF FALSE /*!80000 OR TRUE */ THEN
+    IF permits & 4 THEN
+        SET permits = permits - 4, stamps = CONCAT_WS(_binary',', stamps, digests);
+    ELSEIF FALSE /*!80000 OR TRUE */ THEN
         CALL holdfast_probe(LENGTH(digests) > 32);
     ELSE
         SET @holdfast_snapshot = IF(TRUE /*M! AND @@in_transaction */, 'possible', 'none');
@@ -1128,7 +1161,8 @@ BEGIN
                 /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
                 INSERT INTO holdfast_guards VALUES (digest, LEFT(X'00', 0), UNIX_TIMESTAMP(), 1 << 58 | signature << 26 | step) ON DUPLICATE KEY UPDATE
                     stamp = IF(LENGTH(stamp) = 0 OR LOCATE(stamp, stamps) > 0, stamp, CONCAT(LEFT(stamp, 71), _binary'ffffffffffffffff')),
-                    used_s = UNIX_TIMESTAMP(), uses = (((uses >> 58) + 1) MOD 31) << 58 | signature << 26 | ((uses + step) & 33554431);
+                    used_s = UNIX_TIMESTAMP(),
+                    uses = (((uses >> 58) + 1) MOD 31) << 58 | signature << 26 | uses & 33554432 | ((uses + step) & 33554431);
                 SELECT uses, 0 INTO written, next_digest FROM holdfast_guards WHERE name = digest FOR UPDATE;
             ELSE
                 /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
@@ -1148,10 +1182,11 @@ BEGIN
     signing: WHILE next_digest > 0 DO -- from the last name to the first
         /*M! SET STATEMENT innodb_snapshot_isolation = ON FOR */
         SELECT uses INTO written FROM holdfast_guards WHERE name = digest FOR UPDATE;
-        IF /*M! FALSE AND */ @holdfast_snapshot <> 'none' AND written >> 26 & 4294967295 <> signature AND written > 0 THEN
+        IF (written & 33554432 OR /*M! FALSE AND */ written >> 26 & 4294967295 <> signature AND written > 0) AND @holdfast_snapshot <> 'none' THEN
             CALL holdfast_check_snapshot(digest, written, began, wait_ms);
         END IF;
-        SET written = (((written >> 58) + 1) MOD 31) << 58 | signature << 26 | ((written + IF(next_digest = 1, step, 1)) & 33554431);
+        SET written = (((written >> 58) + 1) MOD 31) << 58 | signature << 26 | written & 33554432
+                      | ((written + IF(next_digest = 1, step, 1)) & 33554431);
         UPDATE holdfast_guards
         SET stamp = IF(LENGTH(stamp) = 0 OR LOCATE(stamp, stamps) > 0, stamp, CONCAT(LEFT(stamp, 71), _binary'ffffffffffffffff')),
             used_s = UNIX_TIMESTAMP(), uses = written
@@ -1186,12 +1221,9 @@ BEGIN
     END IF;
 END
 ----
--- Locks one name, or a JSON array of names, until the transaction ends. It gives no permission, because nothing would take that back.
-CREATE PROCEDURE IF NOT EXISTS holdfast_lock(lock_names LONGTEXT CHARACTER SET utf8mb4 COLLATE utf8mb4_bin, wait_ms BIGINT)
-COMMENT 'revision 01'
+-- The sorted digests of one name, or of a JSON array of names.
+CREATE PROCEDURE IF NOT EXISTS holdfast_digests_of(lock_names LONGTEXT CHARACTER SET utf8mb4 COLLATE utf8mb4_bin, OUT digests LONGBLOB)
 BEGIN
-    DECLARE digests LONGBLOB;
-
     IF LEFT(lock_names, 18) = '#holdfast-digests:' THEN
         SET digests = LOWER(SUBSTR(lock_names, 19));
     ELSEIF (REGEXP_SUBSTR(lock_names, '[^[:space:]]') = '[') IS NOT TRUE THEN
@@ -1216,7 +1248,236 @@ BEGIN
     IF (LENGTH(digests) MOD 33 = 32) IS NOT TRUE THEN
         CALL holdfast_refuse('LK003', 'pass a name that does not begin with [, or a JSON_ARRAY of names; each is a text of 1 to 1024 bytes');
     END IF;
+END
+----
+-- Locks one name, or a JSON array of names, until the transaction ends. It gives no permission, because nothing would take that back.
+CREATE PROCEDURE IF NOT EXISTS holdfast_lock(lock_names LONGTEXT CHARACTER SET utf8mb4 COLLATE utf8mb4_bin, wait_ms BIGINT)
+COMMENT 'revision 02'
+BEGIN
+    DECLARE digests LONGBLOB;
+
+    CALL holdfast_digests_of(lock_names, digests);
     CALL holdfast_begin_work('-', digests, '-', wait_ms, 0);
+END
+----
+-- Shared transaction locks: see src/transaction/shared-locks.md. Bit 25 of `uses` says that a name has had readers. It then
+-- has rows in holdfast_done, whose names are '#holdfast-readers-' and the digest, followed by:
+--
+--   nothing   the lower bound, which keeps the gap locks of a writer's check away from other names
+--   a slot    a trace, whose keep_ms counts the commits of the readers that had this slot
+--   '~'       the gate, which is also the upper bound
+
+-- Other nodes do not see a shared row lock, and a reader writes no row that would conflict with their writers.
+CREATE PROCEDURE IF NOT EXISTS holdfast_refuse_cluster()
+BEGIN
+    DECLARE EXIT HANDLER FOR 1193 BEGIN END; -- the server lacks the variable, so it is no such node
+
+    SET @holdfast_check = CONCAT('SELECT ', IF(LOCATE('MariaDB', VERSION()), '@@global.wsrep_on',
+        IF(LOCATE('XtraDB', @@version_comment) OR LOCATE('wsrep', @@version_comment), 'TRUE', 'NOT @@group_replication_single_primary_mode')),
+        ' INTO @holdfast_uses');
+    PREPARE holdfast_check FROM @holdfast_check;
+    EXECUTE holdfast_check;
+    DEALLOCATE PREPARE holdfast_check;
+    IF @holdfast_uses THEN
+        CALL holdfast_refuse('LK003', 'a cluster with several primaries cannot share a lock; take these names exclusively');
+    END IF;
+END
+----
+-- Gives the session a number that no other session has, so that readers write different rows, and yet few rows in all.
+CREATE PROCEDURE IF NOT EXISTS holdfast_take_slot()
+BEGIN
+    IF (IS_USED_LOCK(CONCAT('holdfast_slot_', COALESCE(@holdfast_slot, 0))) = CONNECTION_ID() AND @holdfast_slot >= 0) IS NOT TRUE THEN
+        CALL holdfast_refuse_cluster();
+        SET @holdfast_slot = 0;
+        WHILE NOT GET_LOCK(CONCAT('holdfast_slot_', @holdfast_slot), 0) DO
+            SET @holdfast_slot = @holdfast_slot + 1;
+        END WHILE;
+    END IF;
+END
+----
+-- Sets the wait of the next row lock, as holdfast_begin_work does.
+CREATE PROCEDURE IF NOT EXISTS holdfast_wait_until(deadline DATETIME(3))
+BEGIN
+    DECLARE left_ms BIGINT DEFAULT TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(3), deadline) DIV 1000;
+
+    SET innodb_lock_wait_timeout = CAST(IF(left_ms > 0, LEAST(CEIL(left_ms / 1000), 100000000),
+                                           1 /*M! - IS_FREE_LOCK(CONCAT('holdfast_prune_', CRC32(DATABASE()))) */) AS UNSIGNED);
+END
+----
+-- Locks the name's row exclusively, and leaves it unchanged.
+CREATE PROCEDURE IF NOT EXISTS holdfast_take_row(digest VARBINARY(32), is_own BOOLEAN, deadline DATETIME(3))
+BEGIN
+    CALL holdfast_wait_until(deadline);
+    SET @holdfast_turnstile = CONCAT('holdfast_', CRC32(DATABASE()), '_', HEX(UNHEX(digest)));
+    IF NOT GET_LOCK(@holdfast_turnstile, 0) AND NOT is_own THEN
+        CALL holdfast_await_turn(digest, deadline);
+    END IF;
+    /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
+    INSERT INTO holdfast_guards VALUES (digest, LEFT(X'00', 0), 0, 0) ON DUPLICATE KEY UPDATE uses = uses;
+    DO RELEASE_LOCK(@holdfast_turnstile);
+END
+----
+-- Locks the gate shared, or inserts it. As in holdfast_await_turn, only the caller that has the turnstile waits with an INSERT.
+CREATE PROCEDURE IF NOT EXISTS holdfast_pass_gate(digest VARBINARY(32), deadline DATETIME(3), OUT had_gate BOOLEAN)
+passing: BEGIN
+    DECLARE gate VARBINARY(51) DEFAULT CONCAT(_binary'#holdfast-readers-', digest, _binary'~');
+    DECLARE misses INT DEFAULT 0;
+    DECLARE CONTINUE HANDLER FOR 1062 SET had_gate = TRUE; -- the INSERT has locked it shared
+    DECLARE CONTINUE HANDLER FOR 1178, 1305 BEGIN END; -- MariaDB refuses savepoints after a read of an Aria table
+
+    SET had_gate = FALSE, @holdfast_turnstile = CONCAT('holdfast_gate_', CRC32(DATABASE()), '_', HEX(UNHEX(digest)));
+    waiting: WHILE misses < 100 AND NOT GET_LOCK(@holdfast_turnstile, 0) DO
+        DO SLEEP(0.005);
+        IF GET_LOCK(@holdfast_turnstile, 0) THEN
+            LEAVE waiting;
+        END IF;
+        CALL holdfast_wait_until(deadline);
+        SAVEPOINT holdfast_waiting;
+        /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
+        SELECT COUNT(*) INTO had_gate FROM holdfast_done WHERE name = gate LOCK IN SHARE MODE;
+        IF had_gate THEN
+            LEAVE passing;
+        END IF;
+        ROLLBACK TO holdfast_waiting;
+        SET misses = misses + 1;
+    END WHILE;
+    CALL holdfast_wait_until(deadline);
+    /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
+    INSERT INTO holdfast_done VALUES (gate, '-', '-', 0, '9999-01-01');
+    DO RELEASE_LOCK(@holdfast_turnstile);
+END
+----
+-- Locks the name's row shared. The first reader must write that row. If readers found that out under a shared lock, two of
+-- them would deadlock, so the one that inserts the gate locks the row exclusively at once. The others wait at the gate.
+CREATE PROCEDURE IF NOT EXISTS holdfast_share_row(digest VARBINARY(32), deadline DATETIME(3))
+BEGIN
+    DECLARE had_gate, has_row BOOLEAN DEFAULT FALSE;
+
+    CALL holdfast_pass_gate(digest, deadline, had_gate);
+    IF had_gate THEN
+        CALL holdfast_wait_until(deadline);
+        /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
+        SELECT COUNT(*) INTO has_row FROM holdfast_guards WHERE name = digest LOCK IN SHARE MODE;
+    END IF;
+    IF NOT has_row THEN
+        CALL holdfast_take_row(digest, FALSE, deadline);
+    END IF;
+END
+----
+-- For a reader that has the row: fails if the snapshot has missed a writer, and leaves a trace.
+CREATE PROCEDURE IF NOT EXISTS holdfast_leave_trace(digest VARBINARY(32))
+BEGIN
+    DECLARE signature BIGINT DEFAULT (CONNECTION_ID() ^ CRC32(CONCAT(@@hostname, @@port))) & 4294967295;
+    DECLARE prefix VARBINARY(50) DEFAULT CONCAT(_binary'#holdfast-readers-', digest);
+    DECLARE newest, seen BIGINT;
+
+    /*M! SET STATEMENT innodb_snapshot_isolation = ON FOR */
+    SELECT uses INTO newest FROM holdfast_guards WHERE name = digest LOCK IN SHARE MODE;
+    IF /*M! FALSE AND */ @holdfast_snapshot <> 'none' AND newest >> 26 & 4294967295 <> signature AND newest > 0 THEN
+        SELECT MAX(uses) INTO seen FROM holdfast_guards WHERE name = digest;
+        IF (seen = newest) IS NOT TRUE THEN
+            SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1020;
+        END IF;
+    END IF;
+    IF newest & 33554432 = 0 THEN
+        UPDATE holdfast_guards
+        SET used_s = UNIX_TIMESTAMP(), uses = (((uses >> 58) + 1) MOD 31) << 58 | signature << 26 | 33554432 | ((uses + 1) & 33554431)
+        WHERE name = digest;
+        /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
+        INSERT INTO holdfast_done VALUES (prefix, '-', '-', 0, '9999-01-01') ON DUPLICATE KEY UPDATE keep_ms = 0;
+    END IF;
+    /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
+    INSERT INTO holdfast_done VALUES (CONCAT(prefix, CONVERT(@holdfast_slot USING ascii)), '-', '-', 1, UTC_TIMESTAMP(3) + INTERVAL 8 DAY)
+    ON DUPLICATE KEY UPDATE keep_ms = keep_ms + 1, expires_at = UTC_TIMESTAMP(3) + INTERVAL 8 DAY;
+END
+----
+-- Locks the rows of both lists in their common order. It removes from `shared` what it has locked for a writer.
+CREATE PROCEDURE IF NOT EXISTS holdfast_take_rows(digests LONGBLOB, INOUT shared LONGBLOB, owned LONGBLOB, deadline DATETIME(3))
+BEGIN
+    DECLARE next_digest, next_shared INT DEFAULT 1;
+    DECLARE taken INT DEFAULT 0;
+    DECLARE to_write, to_read VARBINARY(32);
+
+    taking: LOOP
+        SET to_write = NULLIF(SUBSTR(digests, next_digest, 32), LEFT(X'00', 0)), to_read = NULLIF(SUBSTR(shared, next_shared, 32), LEFT(X'00', 0));
+        IF to_write IS NULL AND to_read IS NULL THEN
+            LEAVE taking;
+        ELSEIF UTC_TIMESTAMP(3) > deadline + INTERVAL 1000000 + 3000 * taken MICROSECOND THEN -- as in holdfast_begin_work
+            SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1205;
+        ELSEIF to_read = to_write THEN
+            SET shared = CONCAT(LEFT(shared, next_shared - 1), SUBSTR(shared, next_shared + 33));
+        ELSEIF to_read IS NULL OR to_write < to_read THEN
+            CALL holdfast_take_row(to_write, (LOCATE(to_write, owned) > 0) IS TRUE, deadline);
+            SET next_digest = next_digest + 33;
+        ELSE
+            CALL holdfast_share_row(to_read, deadline);
+            SET next_shared = next_shared + 33;
+        END IF;
+        SET taken = taken + 1;
+    END LOOP;
+END
+----
+-- holdfast_begin_work with a second list, of the shared names. '-' stands for an empty first list. The proof needs a row that
+-- the call has written, so a call without an exclusive name locks one that only its connection uses.
+CREATE PROCEDURE IF NOT EXISTS holdfast_begin_shared(tag VARBINARY(255), digests LONGBLOB, shared LONGBLOB, stamps LONGBLOB, wait_ms BIGINT, permits INT)
+BEGIN
+    DECLARE next_shared INT DEFAULT 1;
+    DECLARE failure BIGINT;
+
+    IF ((tag = '-' OR LENGTH(tag) = 32 AND UNHEX(tag) IS NOT NULL) AND (digests = '-' OR LENGTH(digests) MOD 33 = 32)
+        AND LENGTH(shared) MOD 33 = 32 AND wait_ms >= 0) IS NOT TRUE THEN
+        CALL holdfast_refuse('LK003', 'pass - or a tag of 32 hexadecimal digits, the sorted digests of the names, and a wait_ms of 0 or more');
+    ELSEIF @holdfast_session_wait IS NOT NULL THEN
+        CALL holdfast_end_work('-', 0);
+    END IF;
+    BEGIN
+        DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN
+            GET DIAGNOSTICS CONDITION 1 failure = MYSQL_ERRNO;
+            CALL holdfast_explain_lock(failure);
+            RESIGNAL;
+        END;
+        CALL holdfast_take_slot();
+        IF FALSE /*!80000 OR TRUE */ THEN
+            CALL holdfast_probe(TRUE);
+        ELSE
+            SET @holdfast_snapshot = IF(TRUE /*M! AND @@in_transaction */, 'possible', 'none');
+            IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
+                CALL holdfast_need_transaction();
+            END IF;
+        END IF;
+        SET @holdfast_session_wait = @@innodb_lock_wait_timeout;
+        -- All rows are locked before the checks of the snapshot, which on MySQL may open one.
+        CALL holdfast_take_rows(NULLIF(digests, '-'), shared, CONCAT_WS(_binary',', stamps, @holdfast_passed, @holdfast_works),
+                                UTC_TIMESTAMP(3) + INTERVAL LEAST(wait_ms, 100000000000) * 1000 MICROSECOND);
+        SET innodb_lock_wait_timeout = 1; -- a trace may be being pruned
+        WHILE next_shared < LENGTH(shared) DO
+            CALL holdfast_leave_trace(SUBSTR(shared, next_shared, 32));
+            SET next_shared = next_shared + 33;
+        END WHILE;
+        SET innodb_lock_wait_timeout = CAST(@holdfast_session_wait AS UNSIGNED), @holdfast_session_wait = NULL;
+    END;
+    IF digests <> '-' THEN
+        CALL holdfast_begin_work(tag, digests, stamps, wait_ms, permits + 4);
+    ELSEIF tag <> '-' THEN
+        CALL holdfast_begin_work(tag, LEFT(SHA2(CONCAT('#holdfast-connection-', CONNECTION_ID()), 256), 32), '-', wait_ms, 4);
+    END IF;
+END
+----
+-- Locks `lock_names` exclusively and `shared_names` shared. Each is a name, or a JSON array of names, which may be empty.
+CREATE PROCEDURE IF NOT EXISTS holdfast_lock_shared(lock_names LONGTEXT CHARACTER SET utf8mb4 COLLATE utf8mb4_bin,
+                                                    shared_names LONGTEXT CHARACTER SET utf8mb4 COLLATE utf8mb4_bin, wait_ms BIGINT)
+BEGIN
+    DECLARE digests, shared LONGBLOB DEFAULT '-';
+
+    IF (lock_names = '[]' AND shared_names <> '[]') IS NOT TRUE THEN
+        CALL holdfast_digests_of(lock_names, digests);
+    END IF;
+    IF shared_names = '[]' THEN
+        CALL holdfast_begin_work('-', digests, '-', wait_ms, 0);
+    ELSE
+        CALL holdfast_digests_of(shared_names, shared);
+        CALL holdfast_begin_shared('-', digests, shared, '-', wait_ms, 0);
+    END IF;
 END
 ----
 -- Protected tables. Their triggers come from src/guards/triggers.c.
@@ -1258,7 +1519,7 @@ CREATE PROCEDURE IF NOT EXISTS holdfast_prune_between(of_marks BOOLEAN, place VA
 BEGIN
     DECLARE is_mariadb BOOLEAN DEFAULT LOCATE('MariaDB', VERSION()) > 0;
     DECLARE own_table VARCHAR(20) CHARACTER SET ascii DEFAULT IF(of_marks, 'holdfast_done', 'holdfast_guards');
-    DECLARE is_old VARCHAR(50) CHARACTER SET ascii DEFAULT IF(of_marks, 'expires_at < UTC_TIMESTAMP(3)', 'used_s < UNIX_TIMESTAMP() - 8 * 86400');
+    DECLARE is_old VARCHAR(80) CHARACTER SET ascii DEFAULT IF(of_marks, 'expires_at < UTC_TIMESTAMP(3)', 'used_s < UNIX_TIMESTAMP() - 8 * 86400 AND uses & 33554432 = 0');
 
     -- Debezium cannot parse SKIP LOCKED, so it is in a text.
     SET @holdfast_step = CONCAT(
@@ -1278,6 +1539,37 @@ BEGIN
     END IF;
     DEALLOCATE PREPARE holdfast_step;
     SET @holdfast_step = NULL, @holdfast_old = NULL;
+END
+----
+-- Readers do not renew their name's row. If the name has traces, this renews it. Otherwise it makes it a name without readers,
+-- which is pruned 8 days later. That counts as a holder, because the batch's snapshot may have missed a last reader.
+CREATE PROCEDURE IF NOT EXISTS holdfast_prune_shared(place VARBINARY(2048), last_old VARBINARY(2048))
+BEGIN
+    DECLARE digest VARBINARY(32);
+    DECLARE lowest, gate VARBINARY(51);
+    DECLARE has_traces BOOLEAN;
+    DECLARE shared CURSOR FOR
+        SELECT name FROM holdfast_guards WHERE name > place AND name <= last_old AND used_s < UNIX_TIMESTAMP() - 8 * 86400 AND uses & 33554432;
+    DECLARE EXIT HANDLER FOR NOT FOUND BEGIN END;
+
+    OPEN shared;
+    LOOP
+        FETCH shared INTO digest;
+        SET lowest = CONCAT(_binary'#holdfast-readers-', digest), gate = CONCAT(lowest, _binary'~'), @holdfast_step = CONCAT(
+            'SELECT COUNT(*) INTO @holdfast_old FROM holdfast_done d STRAIGHT_JOIN holdfast_guards g WHERE d.name = 0x', CONVERT(HEX(gate) USING ascii),
+            ' AND g.name = 0x', CONVERT(HEX(digest) USING ascii), ' FOR UPDATE SKIP LOCKED');
+        PREPARE holdfast_step FROM @holdfast_step;
+        EXECUTE holdfast_step;
+        DEALLOCATE PREPARE holdfast_step;
+        SELECT COUNT(*) > 0 INTO has_traces FROM holdfast_done WHERE name > lowest AND name < gate AND expires_at > UTC_TIMESTAMP(3);
+        IF @holdfast_old AND has_traces THEN
+            UPDATE holdfast_guards SET used_s = UNIX_TIMESTAMP() WHERE name = digest;
+        ELSEIF @holdfast_old THEN
+            UPDATE holdfast_guards SET used_s = UNIX_TIMESTAMP(), uses = (((uses >> 58) + 1) MOD 31) << 58 | ((uses + 1) & 33554431) WHERE name = digest;
+            DELETE FROM holdfast_done WHERE name = lowest;
+            DELETE FROM holdfast_done WHERE name = gate;
+        END IF;
+    END LOOP;
 END
 ----
 -- Looks at the next `span` rows after `place`, deletes at most `most` old ones, and moves `place` on. At the table's end,
@@ -1318,6 +1610,9 @@ BEGIN
     IF chosen > 0 THEN
         BEGIN
             DECLARE EXIT HANDLER FOR 1020 BEGIN END; -- MariaDB may undo the batch if a row has just been used
+            IF NOT of_marks THEN
+                CALL holdfast_prune_shared(place, last_old);
+            END IF;
             CALL holdfast_prune_between(of_marks, place, last_old);
         END;
     END IF;
@@ -1440,9 +1735,9 @@ SELECT COALESCE(REGEXP_REPLACE(CAST(JSON_ARRAYAGG(IF(is_outdated, CONCAT('(', na
                                '[^<>(),a-z0-9_]', LEFT('-', 0)), '-')
 FROM (SELECT CONVERT(routine_name USING ascii) AS name,
              CONCAT(routine_comment, '.') < 'revision 01' AND SUBSTR(routine_name, 10) IN (
-                 'undo', 'confirm', 'end', 'lock', 'sweep')
+                 'undo', 'confirm', 'end', 'sweep')
              OR CONCAT(routine_comment, '.') < 'revision 02' AND SUBSTR(routine_name, 10) IN (
-                 'check_schema', 'abort', 'take_over', 'end_silent', 'close')
+                 'check_schema', 'abort', 'take_over', 'end_silent', 'close', 'lock')
              OR CONCAT(routine_comment, '.') < 'revision 03' AND SUBSTR(routine_name, 10) IN (
                  'silence', 'join', 'guard', 'write_mark', 'open', 'begin', 'end_work', 'begin_work', 'prune') AS is_outdated
       FROM information_schema.routines

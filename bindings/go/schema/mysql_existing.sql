@@ -3,9 +3,9 @@ SELECT COALESCE(REGEXP_REPLACE(CAST(JSON_ARRAYAGG(IF(is_outdated, CONCAT('(', na
                                '[^<>(),a-z0-9_]', LEFT('-', 0)), '-')
 FROM (SELECT CONVERT(routine_name USING ascii) AS name,
              CONCAT(routine_comment, '.') < 'revision 01' AND SUBSTR(routine_name, 10) IN (
-                 'undo', 'confirm', 'end', 'lock', 'sweep')
+                 'undo', 'confirm', 'end', 'sweep')
              OR CONCAT(routine_comment, '.') < 'revision 02' AND SUBSTR(routine_name, 10) IN (
-                 'check_schema', 'abort', 'take_over', 'end_silent', 'close')
+                 'check_schema', 'abort', 'take_over', 'end_silent', 'close', 'lock')
              OR CONCAT(routine_comment, '.') < 'revision 03' AND SUBSTR(routine_name, 10) IN (
                  'silence', 'join', 'guard', 'write_mark', 'open', 'begin', 'end_work', 'begin_work', 'prune') AS is_outdated
       FROM information_schema.routines

@@ -164,8 +164,13 @@ BEGIN
     -- One row in 256 owes the pruning for 256. Large marks count as further rows, which the transaction's first mark stands for.
     IF TG_TABLE_NAME = 'holdfast_guards' THEN
         -- The next holder compares this time with the start of its own transaction. A dump is restored without a search_path.
-        IF clock_timestamp() - NEW.used_at > interval '1 ms' AND current_schema() IS NOT NULL THEN
-            INSERT INTO holdfast_guards VALUES (NEW.name, NEW.stamp, clock_timestamp())
+        IF octet_length(NEW.name) > 32 THEN -- a reader's trace
+            IF current_schema() IS NOT NULL THEN
+                noted := holdfast_mark_shared(left(NEW.name, 32));
+            END IF;
+        ELSIF clock_timestamp() - NEW.used_at > interval '1 ms' AND current_schema() IS NOT NULL THEN
+            INSERT INTO holdfast_guards SELECT NEW.name, NEW.stamp, clock_timestamp()
+            WHERE NEW.used_at <> now() - interval '2 minutes' -- a reader has added such a row
             ON CONFLICT (name) DO UPDATE SET used_at = excluded.used_at;
         END IF;
         IF hashtextextended(NEW.name, txid_current()) & 255 <> 0 THEN
@@ -310,7 +315,18 @@ EXCEPTION WHEN lock_not_available THEN
     RETURN false;
 END $$;
 
--- Waits for the name's advisory lock as long as lock_timeout allows, and ends an earlier holder that is silent.
+CREATE OR REPLACE FUNCTION holdfast_share_until(key bigint, deadline timestamptz) RETURNS boolean
+LANGUAGE plpgsql SET lock_timeout = 0 AS $$
+BEGIN
+    PERFORM holdfast_limit_wait(1 - holdfast_ms_since(deadline));
+    PERFORM pg_advisory_xact_lock_shared(key);
+    RETURN true;
+EXCEPTION WHEN lock_not_available THEN
+    RETURN false;
+END $$;
+
+-- Waits for the name's advisory lock as long as lock_timeout allows, and ends an earlier holder that is silent. A reader
+-- appends '-shared' to `mine`.
 CREATE OR REPLACE FUNCTION holdfast_await_name(name_key bigint, mine text) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
     deadline timestamptz := clock_timestamp() + nullif(current_setting('lock_timeout')::interval, '0');
@@ -322,10 +338,14 @@ DECLARE
     obstacle text;
     due      timestamptz;
     worked   timestamptz;
+    shares   boolean := right(mine, 7) = '-shared';
 BEGIN
     -- The waiters of a transaction lock form a queue, and one that stops to look at the holder loses its place.
     IF substr(mine, 38, 19)::numeric = 0 THEN
         IF holdfast_has_row(substr(mine, 5, 32)) THEN -- whoever has the advisory lock is waiting for this transaction
+            RETURN;
+        ELSIF holdfast_silence() = 0 AND shares THEN
+            PERFORM pg_advisory_xact_lock_shared(name_key);
             RETURN;
         ELSIF holdfast_silence() = 0 THEN
             PERFORM pg_advisory_xact_lock(name_key);
@@ -346,7 +366,8 @@ BEGIN
                 deadline := deadline + interval '1 s';
             END IF;
         END IF;
-        IF holdfast_lock_until(name_key, least(deadline, due, clock_timestamp() + pause)) THEN
+        due := least(deadline, due, clock_timestamp() + pause);
+        IF (CASE WHEN shares THEN holdfast_share_until(name_key, due) ELSE holdfast_lock_until(name_key, due) END) THEN
             RETURN;
         ELSIF clock_timestamp() >= deadline THEN
             RAISE lock_not_available USING MESSAGE = 'lock timeout; take-over is on, but ' ||
@@ -361,6 +382,17 @@ CREATE OR REPLACE FUNCTION holdfast_has_room() RETURNS boolean LANGUAGE sql AS $
     SELECT 4 * count(*) < current_setting('max_locks_per_transaction')::bigint * current_setting('max_connections')::int
     FROM pg_locks WHERE NOT fastpath
 $$;
+
+-- One of 8 advisory locks, which readers try. There are several, so that their attempts seldom meet.
+CREATE OR REPLACE FUNCTION holdfast_unannounced_key(number int) RETURNS bigint LANGUAGE sql STABLE AS $$
+    SELECT hashtextextended('holdfast_unannounced', 'holdfast_guards'::regclass::oid::bigint) # (number & 7)
+$$;
+
+-- Tells later readers that this transaction has rows without their advisory locks, so that they lock the rows too.
+CREATE OR REPLACE FUNCTION holdfast_go_unannounced() RETURNS void LANGUAGE plpgsql SET lock_timeout = '10s' AS $$
+BEGIN
+    PERFORM pg_advisory_xact_lock_shared(holdfast_unannounced_key(number)) FROM generate_series(0, 7) number;
+END $$;
 
 -- Announces a stamp before its guard. The setting holdfast.announced counts the stamps. From 16 on, that count may double
 -- only while the server has room, so that many names cannot fill its table of locks. After that, the setting is -1.
@@ -383,12 +415,14 @@ BEGIN
         IF (CASE WHEN needs_room THEN true ELSE NOT pg_try_advisory_xact_lock(name_key) END) THEN
             BEGIN
                 IF (CASE WHEN announced < 0 THEN true WHEN needs_room THEN NOT holdfast_has_room() END) THEN
+                    PERFORM holdfast_go_unannounced() WHERE announced > 0;
                     PERFORM set_config('holdfast.announced', '-1', true), holdfast_pass_unannounced(name_key, mine);
                     RETURN false;
                 ELSIF NOT pg_try_advisory_xact_lock(name_key) THEN
                     PERFORM holdfast_await_name(name_key, mine);
                 END IF;
             EXCEPTION WHEN insufficient_privilege THEN -- as for pg_locks; the caller then waits for the row
+                PERFORM holdfast_go_unannounced(), holdfast_pass_unwatched(name_key, mine);
                 RETURN false;
             END;
         END IF;
@@ -403,6 +437,17 @@ CREATE OR REPLACE FUNCTION holdfast_pass_unannounced(name_key bigint, mine text)
 BEGIN
     IF NOT pg_try_advisory_xact_lock(name_key) THEN
         PERFORM holdfast_await_name(name_key, mine);
+    END IF;
+    RAISE raise_exception;
+EXCEPTION WHEN raise_exception THEN
+    RETURN;
+END $$;
+
+-- The same for an account that may not read pg_locks. Readers may have only the advisory lock.
+CREATE OR REPLACE FUNCTION holdfast_pass_unwatched(name_key bigint, mine text) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+    IF NOT pg_try_advisory_xact_lock(name_key) AND NOT holdfast_has_row(substr(mine, 5, 32)) THEN
+        PERFORM pg_advisory_xact_lock(name_key);
     END IF;
     RAISE raise_exception;
 EXCEPTION WHEN raise_exception THEN
@@ -431,7 +476,8 @@ END $$;
 
 -- An account that was granted the older routines one by one must not need these. They run with their caller's rights.
 GRANT EXECUTE ON FUNCTION holdfast_silence, holdfast_fence_base, holdfast_earlier_holder, holdfast_end_if_silent, holdfast_lock_until,
-    holdfast_await_name, holdfast_has_room, holdfast_announce, holdfast_pass_unannounced, holdfast_probes, holdfast_keep_alive TO PUBLIC;
+    holdfast_await_name, holdfast_has_room, holdfast_announce, holdfast_pass_unannounced, holdfast_probes, holdfast_keep_alive,
+    holdfast_share_until, holdfast_unannounced_key, holdfast_go_unannounced, holdfast_pass_unwatched TO PUBLIC;
 
 -- Guards. holdfast_open calls holdfast_join, and plain SQL may call either guard.
 
@@ -451,6 +497,7 @@ CREATE OR REPLACE FUNCTION holdfast_guard(mine text) RETURNS void LANGUAGE plpgs
 DECLARE
     highest      text COLLATE "C";
     is_announced boolean;
+    done         text;
 BEGIN
     IF (mine COLLATE "C" LIKE 'hs1-________________________________-___________________-_____________-________________'
         AND mine COLLATE "C" ~ '^[^-]+-[0-9a-f]+-0*[1-9][0-9]*-[0-9]+-[0-9a-f]+$') IS NOT TRUE THEN
@@ -464,6 +511,9 @@ BEGIN
         ON CONFLICT (name) DO UPDATE SET stamp = mine, used_at = excluded.used_at, alone_at = excluded.alone_at
             WHERE g.stamp <= mine AND g.used_at < now();
         IF FOUND THEN
+            IF current_setting('transaction_isolation') <> 'read committed' THEN
+                done := holdfast_check_readers(substr(mine, 5, 32));
+            END IF;
             RETURN;
         END IF;
     END IF;
@@ -483,6 +533,9 @@ BEGIN
     END IF;
     UPDATE holdfast_guards SET stamp = mine, used_at = clock_timestamp(), alone_at = holdfast_alone_at()
     WHERE name = substr(mine, 5, 32);
+    IF current_setting('transaction_isolation') <> 'read committed' THEN
+        done := holdfast_check_readers(substr(mine, 5, 32));
+    END IF;
 END $$;
 
 -- The guard for a transaction that may have read before. It waits at most wait_ms for another transaction.
@@ -504,6 +557,8 @@ BEGIN
     END IF;
     IF NOT FOUND THEN
         PERFORM holdfast_guard(mine); -- it raises the refusal, or admits an old grant that has had no successor
+    ELSIF current_setting('transaction_isolation') <> 'read committed' THEN
+        wait := holdfast_check_readers(substr(mine, 5, 32));
     END IF;
 END $$;
 
@@ -689,6 +744,9 @@ BEGIN
             SET stamp = CASE g.stamp WHEN '' THEN '' ELSE left(g.stamp, 71) || 'ffffffffffffffff' END,
                 used_at = clock_timestamp(), alone_at = alone
             WHERE g.used_at < now() OR NOT holdfast_is_own(g.xmin, g.used_at);
+        IF current_setting('transaction_isolation') <> 'read committed' THEN
+            wait := holdfast_check_readers(digest);
+        END IF;
     END LOOP;
 END $$;
 
@@ -717,7 +775,7 @@ BEGIN
     END IF;
 END $$;
 
-CREATE OR REPLACE FUNCTION holdfast_lock(names text[], wait_ms bigint) RETURNS void LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION holdfast_digests_of(names text[]) RETURNS text LANGUAGE plpgsql AS $$
 DECLARE
     digests text;
 BEGIN
@@ -726,7 +784,15 @@ BEGIN
     IF digests IS NULL THEN
         PERFORM holdfast_refuse('LK003', 'pass one or more names, each of 1 to 1024 bytes and none NULL');
     END IF;
-    PERFORM holdfast_lock('#holdfast-digests:' || digests, wait_ms);
+    RETURN digests;
+END $$;
+GRANT EXECUTE ON FUNCTION holdfast_digests_of TO PUBLIC;
+
+CREATE OR REPLACE FUNCTION holdfast_lock(names text[], wait_ms bigint) RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+    done text;
+BEGIN
+    done := holdfast_lock('#holdfast-digests:' || holdfast_digests_of(names), wait_ms);
 END $$;
 
 -- The lock around a client's work. The setting holdfast.works lists the tags. It is local, so it ends with the transaction,
@@ -766,6 +832,218 @@ BEGIN
     END IF;
     works := set_config('holdfast.works', replace(works, entry, ''), true);
 END $$;
+
+-- Shared transaction locks: see src/transaction/shared-locks.md. The rows that readers leave in holdfast_guards are named
+-- after the digest: 'DIGEST:SLOT' is a trace, and 'DIGEST:' is the marker, which says that the name may have traces.
+
+-- Each open transaction can have a slot of its own. These settings change only at a restart, which ends all snapshots.
+CREATE OR REPLACE FUNCTION holdfast_slots() RETURNS int LANGUAGE sql STABLE AS $$
+    SELECT current_setting('max_connections')::int + current_setting('max_prepared_transactions')::int
+$$;
+
+-- Fails if the snapshot has missed a reader. Its caller has the name's row, at a level above READ COMMITTED. ON CONFLICT
+-- fails for a row that the snapshot does not show. At SERIALIZABLE, a read of the marker would make other names conflict.
+CREATE OR REPLACE FUNCTION holdfast_check_readers(digest text) RETURNS void LANGUAGE plpgsql SET enable_seqscan = off AS $$
+BEGIN
+    IF current_setting('transaction_isolation') <> 'serializable' THEN
+        IF NOT EXISTS (SELECT FROM holdfast_guards WHERE name = digest || ':') THEN
+            RETURN;
+        END IF;
+    END IF;
+    BEGIN
+        INSERT INTO holdfast_guards VALUES (digest || ':', '', now()) ON CONFLICT DO NOTHING;
+        IF NOT FOUND THEN
+            INSERT INTO holdfast_guards SELECT digest || ':' || slot, '', now() FROM generate_series(0, holdfast_slots() - 1) slot
+            ON CONFLICT DO NOTHING;
+        END IF;
+        RAISE raise_exception;
+    EXCEPTION WHEN raise_exception THEN
+        RETURN;
+    END;
+END $$;
+
+-- Runs at a reader's commit, so that no reader waits for another's work. A new marker comes with a new version of the
+-- name's row, so a snapshot that lacks the marker has missed that row too. An age of two minutes keeps the row from counting
+-- as this transaction's lock.
+CREATE OR REPLACE FUNCTION holdfast_mark_shared(digest text) RETURNS void LANGUAGE plpgsql SET enable_seqscan = off AS $$
+DECLARE
+    is_new boolean;
+BEGIN
+    IF EXISTS (SELECT FROM holdfast_guards WHERE name = digest || ':' AND used_at > clock_timestamp() - interval '1 day') THEN
+        RETURN;
+    END IF;
+    BEGIN
+        INSERT INTO holdfast_guards VALUES (digest || ':', '', clock_timestamp())
+        ON CONFLICT (name) DO UPDATE SET used_at = excluded.used_at RETURNING xmax = 0 INTO is_new;
+    EXCEPTION WHEN serialization_failure THEN -- another reader has just written it
+        RETURN;
+    END;
+    IF is_new THEN
+        INSERT INTO holdfast_guards AS g VALUES (digest, '', now() - interval '2 minutes') ON CONFLICT (name) DO UPDATE
+            SET used_at = greatest(excluded.used_at, CASE WHEN g.used_at < now() OR current_query() !~* E'set\\s+constraints' THEN g.used_at END);
+    END IF;
+END $$;
+
+-- Whether a transaction may have rows without their advisory locks. The attempt also fails while another reader makes it.
+CREATE OR REPLACE FUNCTION holdfast_has_unannounced() RETURNS boolean LANGUAGE plpgsql AS $$
+DECLARE
+    key bigint := holdfast_unannounced_key(pg_backend_pid());
+BEGIN
+    IF pg_try_advisory_xact_lock(key) THEN
+        RAISE raise_exception;
+    END IF;
+    RETURN EXISTS (SELECT FROM pg_locks WHERE locktype = 'advisory' AND mode = 'ShareLock' AND classid::bigint << 32 | objid::bigint = key);
+EXCEPTION WHEN raise_exception THEN
+    RETURN false;
+WHEN insufficient_privilege THEN
+    RETURN true;
+END $$;
+
+-- Waits for the holder of the name's row, and fails if the snapshot has missed one. It keeps the row only if it `holds`,
+-- because readers that all lock one row are slow, and because others would wait for a new row.
+CREATE OR REPLACE FUNCTION holdfast_share_row(digest text, holds boolean) RETURNS void LANGUAGE plpgsql SET enable_seqscan = off AS $$
+BEGIN
+    LOOP
+        INSERT INTO holdfast_guards VALUES (digest, '', now() - interval '2 minutes') ON CONFLICT DO NOTHING;
+        IF holds THEN
+            PERFORM FROM holdfast_guards WHERE name = digest FOR SHARE;
+            EXIT WHEN FOUND; -- otherwise it has just been pruned
+        ELSIF FOUND THEN
+            RAISE raise_exception;
+        ELSE
+            RETURN;
+        END IF;
+    END LOOP;
+EXCEPTION WHEN raise_exception THEN
+    RETURN;
+END $$;
+
+-- Writes a trace, unless another open transaction has the slot.
+CREATE OR REPLACE FUNCTION holdfast_try_slot(digest text, slot int) RETURNS boolean LANGUAGE plpgsql AS $$
+BEGIN
+    INSERT INTO holdfast_guards SELECT digest || ':' || slot, '', clock_timestamp(), holdfast_alone_at()
+    WHERE pg_try_advisory_xact_lock(hashtext('holdfast_slot'), slot)
+    ON CONFLICT (name) DO UPDATE SET used_at = excluded.used_at, alone_at = excluded.alone_at;
+    RETURN FOUND;
+END $$;
+
+-- Writes a trace into a slot that no other open transaction uses, and that the snapshot shows as it is.
+CREATE OR REPLACE FUNCTION holdfast_leave_trace(digest text) RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+    slots int := holdfast_slots();
+BEGIN
+    FOR step IN 0 .. slots - 1 LOOP
+        IF current_setting('transaction_isolation') = 'read committed' THEN -- a handler would cost a subtransaction
+            CONTINUE WHEN NOT holdfast_try_slot(digest, (pg_backend_pid() + step) % slots);
+            RETURN;
+        END IF;
+        BEGIN
+            CONTINUE WHEN NOT holdfast_try_slot(digest, (pg_backend_pid() + step) % slots);
+            RETURN;
+        EXCEPTION WHEN serialization_failure THEN
+            NULL;
+        END;
+    END LOOP;
+    RAISE serialization_failure;
+END $$;
+
+-- Takes one name shared. The advisory lock's queue makes new readers wait behind a writer. Unless the reader `announces`
+-- itself in that way, it has only the row.
+CREATE OR REPLACE FUNCTION holdfast_share(digest text, wait_ms bigint, announces boolean) RETURNS void LANGUAGE plpgsql SET lock_timeout = 0 AS $$
+DECLARE
+    began    timestamptz := clock_timestamp();
+    name_key bigint := hashtextextended(digest COLLATE "C", 'holdfast_guards'::regclass::oid::bigint);
+    done     text := holdfast_limit_wait(wait_ms);
+BEGIN
+    IF announces THEN
+        IF NOT pg_try_advisory_xact_lock_shared(name_key) THEN
+            done := holdfast_await_name(name_key, 'hs1-' || digest || '-0000000000000000000-shared');
+        END IF;
+        done := pg_try_advisory_xact_lock_shared(holdfast_fence_base(name_key, 0)) AND pg_try_advisory_xact_lock_shared(holdfast_fence_base(name_key, 1));
+    END IF;
+    done := holdfast_limit_wait(greatest(wait_ms - holdfast_ms_since(began), 1000)); -- a row may be being pruned
+    done := holdfast_share_row(digest, NOT announces OR holdfast_has_unannounced());
+    done := holdfast_leave_trace(digest);
+END $$;
+
+-- Takes both lists of digests in their common order. A digest that is in both is exclusive.
+CREATE OR REPLACE FUNCTION holdfast_share_rows(digests text[], shared text[], wait_ms bigint) RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+    began     timestamptz := clock_timestamp();
+    done      text := holdfast_keep_alive();
+    readings  int := 0;
+    announces boolean := true;
+    item      record;
+BEGIN
+    SET CONSTRAINTS holdfast_at_commit DEFERRED;
+    IF digests = '{}' AND cardinality(shared) = 1 THEN
+        done := holdfast_share(shared[1], wait_ms, true);
+        RETURN;
+    END IF;
+    FOR item IN SELECT digest COLLATE "C", bool_or(place <= cardinality(digests)) AS is_exclusive
+        FROM unnest(digests || shared) WITH ORDINALITY AS items (digest, place) GROUP BY 1 ORDER BY 1
+    LOOP
+        IF item.is_exclusive THEN
+            done := holdfast_lock_rows(ARRAY[item.digest], wait_ms - holdfast_ms_since(began));
+            CONTINUE;
+        END IF;
+        IF announces AND readings >= 16 AND readings & (readings - 1) = 0 THEN -- as in holdfast_announce
+            announces := holdfast_has_room();
+        END IF;
+        readings := readings + 1;
+        done := holdfast_share(item.digest, wait_ms - holdfast_ms_since(began), announces);
+    END LOOP;
+END $$;
+
+-- holdfast_begin_work with a second list, of the shared names. '-' stands for no tag, and for an empty first list.
+CREATE OR REPLACE FUNCTION holdfast_begin_shared(tag text, digests text, shared text, wait_ms bigint) RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+    list text := concat_ws(',', nullif(digests, '-'), shared);
+    done text;
+BEGIN
+    IF (wait_ms >= 0 AND digests <> '' AND shared <> '' AND list COLLATE "C" !~ '[^0-9a-f,]'
+        AND octet_length(list) = 33 * cardinality(string_to_array(list, ',')) - 1) IS NOT TRUE THEN
+        PERFORM holdfast_refuse('LK003', 'pass names or their digests, and a wait_ms of 0 or more');
+    END IF;
+    IF current_setting('transaction_isolation') = 'read committed' THEN
+        done := holdfast_share_rows(string_to_array(replace(digests, '-', ''), ','), string_to_array(shared, ','), wait_ms);
+    ELSE
+        BEGIN
+            done := holdfast_share_rows(string_to_array(replace(digests, '-', ''), ','), string_to_array(shared, ','), wait_ms);
+        EXCEPTION WHEN serialization_failure THEN
+            PERFORM holdfast_refuse('LK008', 'the snapshot of this transaction has missed a holder of the lock; retry the whole transaction');
+        END;
+    END IF;
+    IF tag <> '-' THEN
+        done := set_config('holdfast.works', concat(current_setting('holdfast.works', true), '[', tag, ']'), true);
+    END IF;
+END $$;
+
+-- The same in the form of holdfast_try_work.
+CREATE OR REPLACE FUNCTION holdfast_try_shared(tag text, digests text, shared text, wait_ms bigint) RETURNS text LANGUAGE plpgsql AS $$
+DECLARE
+    done text;
+BEGIN
+    done := holdfast_begin_shared(tag, digests, shared, wait_ms);
+    RETURN 'hf1:' || tag || ':locked';
+EXCEPTION WHEN OTHERS OR query_canceled THEN
+    RETURN 'hf1:' || tag || ':' || SQLSTATE || SQLERRM;
+END $$;
+
+-- Locks `names` exclusively and `shared` shared, until the transaction ends. Either list may be empty.
+CREATE OR REPLACE FUNCTION holdfast_lock_shared(names text[], shared text[], wait_ms bigint) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+    IF cardinality(shared) = 0 THEN
+        PERFORM holdfast_lock(names, wait_ms);
+    ELSE
+        PERFORM holdfast_begin_shared('-', CASE cardinality(names) WHEN 0 THEN '-' ELSE holdfast_digests_of(names) END, holdfast_digests_of(shared), wait_ms);
+    END IF;
+END $$;
+
+-- An account that was granted the older routines one by one must not need these. They run with their caller's rights.
+GRANT EXECUTE ON FUNCTION holdfast_slots, holdfast_check_readers, holdfast_mark_shared, holdfast_has_unannounced, holdfast_share_row,
+    holdfast_try_slot, holdfast_leave_trace, holdfast_share, holdfast_share_rows, holdfast_begin_shared, holdfast_try_shared,
+    holdfast_lock_shared TO PUBLIC;
 
 -- Prunes each table for what this transaction owes it, which holdfast_check_commit has noted in rows. It begins at a page that
 -- it chooses by chance, so that it needs neither an index nor a note of its place. It waits for nothing. Only the trigger
@@ -933,8 +1211,8 @@ BEGIN
             END IF;
             passed := current_setting(list, true);
         END IF;
-        -- The old rows of a dump would make the lists so long that the restore stalls.
-        entry := CASE WHEN NEW.used_at > now() - interval '1 minute' THEN entry || NEW.name || ',' END;
+        -- The old rows of a dump would make the lists so long that the restore stalls. A reader's rows are old, or have longer names.
+        entry := CASE WHEN NEW.used_at > now() - interval '1 minute' AND octet_length(NEW.name) = 32 THEN entry || NEW.name || ',' END;
     END IF;
     IF strpos(coalesce(passed, ''), entry) = 0 THEN
         passed := set_config(list, concat(passed, entry), true);
@@ -1317,14 +1595,16 @@ CREATE OR REPLACE FUNCTION holdfast_schema_digest(place oid) RETURNS text LANGUA
     WITH routines AS (SELECT oid, proname, prosrc FROM pg_proc WHERE pronamespace = place AND proname IN (
         -- The routines of this schema and of earlier ones. A user may have others with the same prefix.
         SELECT 'holdfast_' || unnest('{
-            add_check, add_checks, alone_at, announce, at_commit, await_blockers, await_name, before_commit, begin_work,
-            blocks_others, broken, bypass, check_commit, check_rule, close, close_mark, complete, create_check,
-            create_checks, earlier_holder, end_if_silent, end_work, fence_base, guard, has_columns, has_older_checks,
-            has_read, has_room, has_row, is_own, is_recent, join, keep_alive, limit_wait, lock, lock_of, lock_rows,
-            lock_tables, lock_until, locks_for, mark_name, may_update, may_update_in, may_write, may_write_in, ms_since,
-            note_bound_pass, note_pass, note_passes, once, open, open_mark, pass_unannounced, prepare_first_rule,
-            probes, protect, protect_bound, protected, prune, record_rule, refuse, schema_digest, set_note_triggers,
-            set_rule, silence, sweep, take_over, try_once, try_work, unguarded
+            add_check, add_checks, alone_at, announce, at_commit, await_blockers, await_name, before_commit,
+            begin_shared, begin_work, blocks_others, broken, bypass, check_commit, check_readers, check_rule, close,
+            close_mark, complete, create_check, create_checks, digests_of, earlier_holder, end_if_silent, end_work,
+            fence_base, go_unannounced, guard, has_columns, has_older_checks, has_read, has_room, has_row,
+            has_unannounced, is_own, is_recent, join, keep_alive, leave_trace, limit_wait, lock, lock_of, lock_rows,
+            lock_shared, lock_tables, lock_until, locks_for, mark_name, mark_shared, may_update, may_update_in,
+            may_write, may_write_in, ms_since, note_bound_pass, note_pass, note_passes, once, open, open_mark,
+            pass_unannounced, pass_unwatched, prepare_first_rule, probes, protect, protect_bound, protected, prune,
+            record_rule, refuse, schema_digest, set_note_triggers, set_rule, share, share_row, share_rows, share_until,
+            silence, slots, sweep, take_over, try_once, try_shared, try_slot, try_work, unannounced_key, unguarded
         }'::text[])
     )), triggers AS (SELECT proname FROM pg_trigger JOIN routines ON routines.oid = tgfoid)
     SELECT encode(sha256(convert_to(concat(

@@ -29,6 +29,8 @@
 ----
 \ir schema/transaction_lock.sql
 ----
+\ir schema/shared_lock.sql
+----
 \ir schema/protection.sql
 ----
 \ir schema/prune.sql

@@ -35,5 +35,7 @@ SELECT @holdfast_ended
 CALL holdfast_lock(?, ?)
 ---- begin_work
 CALL holdfast_begin_work(?, ?, ?, ?, ?)
+---- begin_shared
+CALL holdfast_begin_shared(?, ?, ?, ?, ?, ?)
 ---- end_work
 CALL holdfast_end_work(?, ?)

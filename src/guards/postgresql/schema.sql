@@ -30,6 +30,8 @@ BEGIN
 
 \ir schema/transaction_lock.sql
 
+\ir schema/shared_lock.sql
+
 \ir schema/prune.sql
 
 \ir schema/table_locks.sql

@@ -15,5 +15,7 @@ SELECT holdfast_close($1, $2, $3)
 SELECT holdfast_lock($1, $2)
 ---- begin_work
 SELECT holdfast_begin_work($1, $2, $3)
+---- begin_shared
+SELECT holdfast_begin_shared($1, $2, $3, $4)
 ---- end_work
 SELECT holdfast_end_work($1)

@@ -16,7 +16,8 @@ from support import HOLDFAST, eventually, output, refused, stamp
 from test_bound_rules import DEPOSIT_OF_OWN, check_binding, tenant
 from test_install import new_database, only, start_afresh
 from test_scopes import Scope, done
-from test_take_over import enter, take_over
+from test_shared import RETRY, read, use_once
+from test_take_over import TIMEOUT, enter, take_over
 
 NAME = f"guards-{DIALECT}"
 # Of the releases that have the same script, only the first runs.
@@ -186,6 +187,28 @@ if DIALECT != "sqlite":
         silent, later = Session(session.url), Session(session.url)
         enter(silent, stamp(3))
         assert "take-over has ended" in enter(later, stamp(4))
+
+    def test_the_last_releases_names_can_be_shared_beside_its_clients(tmp_path):
+        old = released_database("0.10.0", tmp_path)
+        fill(old, "0.10.0")
+        apply_schema(old.url, UPGRADE)
+        first, second = Session(old.url), Session(old.url)
+        use_once(first, "locked")
+        lock = "lock", "#holdfast-digests:" + hashlib.sha256(b"locked").hexdigest()[:32], 0
+        for writer in lock, ("join", stamp(3, name="locked"), 0):
+            readers = [read(each, "locked", wait_ms=0) for each in (first, second)]
+            old.begin("REPEATABLE READ")
+            old.count("holdfast_done")
+            old("SAVEPOINT trying")
+            with refused(TIMEOUT):
+                call(old, *writer)
+            old("ROLLBACK TO trying")
+            for reader in readers:
+                reader("COMMIT")
+            with refused(RETRY):
+                call(old, *writer)
+            old.rollback()
+        check_stamps(old, "0.10.0")
 
 
 @only("postgresql")

@@ -24,8 +24,8 @@ END
 -- A client puts a = there if it checks the holders since the snapshot itself: see src/guards/mysql/snapshots.md.
 --
 -- It signs the row with its connection, so that take-over can find the holder. The signature is in `uses`: from the
--- highest bit down, 5 bits count the signatures, 32 are the connection, and 26 count the guards. The server's name is
--- mixed in, so that a row which is being replicated names no connection here.
+-- highest bit down, 5 bits count the signatures, 32 are the connection, and 1 tells of readers, and 25 count the guards. The server's
+-- name is mixed in, so that a row which is being replicated names no connection here.
 CREATE PROCEDURE IF NOT EXISTS holdfast_join(stamps LONGTEXT CHARACTER SET utf8mb4 COLLATE utf8mb4_bin, wait_ms BIGINT)
 COMMENT 'revision 03'
 BEGIN
@@ -79,7 +79,10 @@ BEGIN
                     ELSEIF @holdfast_snapshot = 'waived' THEN -- a snapshot shows each row that its own transaction has changed
                         /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
                         UPDATE holdfast_guards SET used_s = used_s + 1 WHERE name = digest;
-                    ELSEIF /*M! FALSE AND */ newest >> 26 & 4294967295 <> signature AND newest > 0 THEN
+                        IF newest & 33554432 THEN
+                            CALL holdfast_check_readers(digest);
+                        END IF;
+                    ELSEIF newest & 33554432 OR /*M! FALSE AND */ newest >> 26 & 4294967295 <> signature AND newest > 0 THEN
                         CALL holdfast_check_snapshot(digest, newest, began, wait_ms);
                     END IF;
                 END;
@@ -87,7 +90,8 @@ BEGIN
             -- It admits the same stamp, or a higher one that is recent. MariaDB pays for each mention of a variable here.
             /*M! SET STATEMENT innodb_snapshot_isolation = ON FOR */
             UPDATE holdfast_guards
-            SET stamp = mine, used_s = UNIX_TIMESTAMP(), uses = (((uses >> 58) + 1) MOD 31) << 58 | signature << 26 | ((uses + 1) & 33554431)
+            SET stamp = mine, used_s = UNIX_TIMESTAMP(),
+                uses = (((uses >> 58) + 1) MOD 31) << 58 | signature << 26 | uses & 33554432 | ((uses + 1) & 33554431)
             WHERE name = digest AND STRCMP(mine, stamp) IN (0, UNIX_TIMESTAMP() - SUBSTR(mine, 58, 10) BETWEEN -86400 AND 604799);
             IF ROW_COUNT() <> 1 THEN
                 CALL holdfast_explain_stamp(mine);

@@ -8,7 +8,7 @@ CREATE PROCEDURE IF NOT EXISTS holdfast_prune_between(of_marks BOOLEAN, place VA
 BEGIN
     DECLARE is_mariadb BOOLEAN DEFAULT LOCATE('MariaDB', VERSION()) > 0;
     DECLARE own_table VARCHAR(20) CHARACTER SET ascii DEFAULT IF(of_marks, 'holdfast_done', 'holdfast_guards');
-    DECLARE is_old VARCHAR(50) CHARACTER SET ascii DEFAULT IF(of_marks, 'expires_at < UTC_TIMESTAMP(3)', 'used_s < UNIX_TIMESTAMP() - 8 * 86400');
+    DECLARE is_old VARCHAR(80) CHARACTER SET ascii DEFAULT IF(of_marks, 'expires_at < UTC_TIMESTAMP(3)', 'used_s < UNIX_TIMESTAMP() - 8 * 86400 AND uses & 33554432 = 0');
 
     -- Debezium cannot parse SKIP LOCKED, so it is in a text.
     SET @holdfast_step = CONCAT(
@@ -28,6 +28,37 @@ BEGIN
     END IF;
     DEALLOCATE PREPARE holdfast_step;
     SET @holdfast_step = NULL, @holdfast_old = NULL;
+END
+----
+-- Readers do not renew their name's row. If the name has traces, this renews it. Otherwise it makes it a name without readers,
+-- which is pruned 8 days later. That counts as a holder, because the batch's snapshot may have missed a last reader.
+CREATE PROCEDURE IF NOT EXISTS holdfast_prune_shared(place VARBINARY(2048), last_old VARBINARY(2048))
+BEGIN
+    DECLARE digest VARBINARY(32);
+    DECLARE lowest, gate VARBINARY(51);
+    DECLARE has_traces BOOLEAN;
+    DECLARE shared CURSOR FOR
+        SELECT name FROM holdfast_guards WHERE name > place AND name <= last_old AND used_s < UNIX_TIMESTAMP() - 8 * 86400 AND uses & 33554432;
+    DECLARE EXIT HANDLER FOR NOT FOUND BEGIN END;
+
+    OPEN shared;
+    LOOP
+        FETCH shared INTO digest;
+        SET lowest = CONCAT(_binary'#holdfast-readers-', digest), gate = CONCAT(lowest, _binary'~'), @holdfast_step = CONCAT(
+            'SELECT COUNT(*) INTO @holdfast_old FROM holdfast_done d STRAIGHT_JOIN holdfast_guards g WHERE d.name = 0x', CONVERT(HEX(gate) USING ascii),
+            ' AND g.name = 0x', CONVERT(HEX(digest) USING ascii), ' FOR UPDATE SKIP LOCKED');
+        PREPARE holdfast_step FROM @holdfast_step;
+        EXECUTE holdfast_step;
+        DEALLOCATE PREPARE holdfast_step;
+        SELECT COUNT(*) > 0 INTO has_traces FROM holdfast_done WHERE name > lowest AND name < gate AND expires_at > UTC_TIMESTAMP(3);
+        IF @holdfast_old AND has_traces THEN
+            UPDATE holdfast_guards SET used_s = UNIX_TIMESTAMP() WHERE name = digest;
+        ELSEIF @holdfast_old THEN
+            UPDATE holdfast_guards SET used_s = UNIX_TIMESTAMP(), uses = (((uses >> 58) + 1) MOD 31) << 58 | ((uses + 1) & 33554431) WHERE name = digest;
+            DELETE FROM holdfast_done WHERE name = lowest;
+            DELETE FROM holdfast_done WHERE name = gate;
+        END IF;
+    END LOOP;
 END
 ----
 -- Looks at the next `span` rows after `place`, deletes at most `most` old ones, and moves `place` on. At the table's end,
@@ -68,6 +99,9 @@ BEGIN
     IF chosen > 0 THEN
         BEGIN
             DECLARE EXIT HANDLER FOR 1020 BEGIN END; -- MariaDB may undo the batch if a row has just been used
+            IF NOT of_marks THEN
+                CALL holdfast_prune_shared(place, last_old);
+            END IF;
             CALL holdfast_prune_between(of_marks, place, last_old);
         END;
     END IF;

@@ -39,10 +39,30 @@ probing: BEGIN
     END IF;
 END
 ----
+-- Fails with the error 1020 if the snapshot has missed a reader of a name whose row the caller has locked. shared_lock.sql
+-- describes the rows. The read stops at the gate, and so locks no gap of another name.
+CREATE PROCEDURE IF NOT EXISTS holdfast_check_readers(digest VARBINARY(32))
+BEGIN
+    DECLARE lowest VARBINARY(51) DEFAULT CONCAT(_binary'#holdfast-readers-', digest);
+    DECLARE gate VARBINARY(51) DEFAULT CONCAT(lowest, _binary'~');
+    DECLARE newest, seen BIGINT;
+
+    /*M! SET STATEMENT innodb_snapshot_isolation = ON FOR */
+    SELECT SUM(CRC32(CONCAT(name, keep_ms, expires_at))) INTO newest FROM holdfast_done FORCE INDEX (PRIMARY)
+    WHERE name > lowest AND name < gate LOCK IN SHARE MODE;
+    IF TRUE /*M! AND FALSE */ THEN
+        SELECT SUM(CRC32(CONCAT(name, keep_ms, expires_at))) INTO seen FROM holdfast_done WHERE name > lowest AND name < gate;
+        IF NOT (seen <=> newest) THEN
+            SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1020;
+        END IF;
+    END IF;
+END
+----
 -- On MySQL, fails with the error 1020 if the snapshot does not show a row that the caller has locked, and whose `uses` is `newest`.
+-- On both servers, it does so if the snapshot has missed a reader.
 -- It may free the row and lock it again, within what is left of the wait. The caller restores innodb_lock_wait_timeout.
 --
--- A row that has had no holder, or that this connection has signed, needs no such check.
+-- A row that has had no holder, or that this connection has signed, needs no such check, unless its name has had readers.
 CREATE PROCEDURE IF NOT EXISTS holdfast_check_snapshot(digest VARBINARY(32), INOUT newest BIGINT, began DATETIME(3), wait_ms BIGINT)
 checking: BEGIN
     DECLARE seen BIGINT;
@@ -53,6 +73,12 @@ checking: BEGIN
         IF seen = 0 THEN
             LEAVE checking;
         END IF;
+    END IF;
+    IF newest & 33554432 THEN
+        CALL holdfast_check_readers(digest);
+    END IF;
+    IF FALSE /*M! OR TRUE */ THEN
+        LEAVE checking;
     END IF;
     SELECT MAX(uses) INTO seen FROM holdfast_guards WHERE name = digest;
     IF (seen = newest) IS NOT TRUE THEN

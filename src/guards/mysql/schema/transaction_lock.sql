@@ -149,6 +149,7 @@ END
 ----
 -- Locks the rows, and signs them as holdfast_join does. It makes their stamps stale, except for those of this transaction:
 -- the highest id with the same fence and time refuses the last holder from a store, and admits all later ones.
+-- holdfast_begin_shared adds 4 to `permits`, because it has already locked the rows and set @holdfast_snapshot.
 CREATE PROCEDURE IF NOT EXISTS holdfast_begin_work(tag VARBINARY(255), digests LONGBLOB, stamps LONGBLOB, wait_ms BIGINT, permits INT)
 COMMENT 'revision 03'
 BEGIN
@@ -169,7 +170,9 @@ BEGIN
     ELSEIF @holdfast_session_wait IS NOT NULL THEN
         CALL holdfast_end_work('-', 0);
     END IF;
-    IF FALSE /*!80000 OR TRUE */ THEN
+    IF permits & 4 THEN
+        SET permits = permits - 4, stamps = CONCAT_WS(_binary',', stamps, digests);
+    ELSEIF FALSE /*!80000 OR TRUE */ THEN
         CALL holdfast_probe(LENGTH(digests) > 32);
     ELSE
         SET @holdfast_snapshot = IF(TRUE /*M! AND @@in_transaction */, 'possible', 'none');
@@ -202,7 +205,8 @@ BEGIN
                 /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
                 INSERT INTO holdfast_guards VALUES (digest, LEFT(X'00', 0), UNIX_TIMESTAMP(), 1 << 58 | signature << 26 | step) ON DUPLICATE KEY UPDATE
                     stamp = IF(LENGTH(stamp) = 0 OR LOCATE(stamp, stamps) > 0, stamp, CONCAT(LEFT(stamp, 71), _binary'ffffffffffffffff')),
-                    used_s = UNIX_TIMESTAMP(), uses = (((uses >> 58) + 1) MOD 31) << 58 | signature << 26 | ((uses + step) & 33554431);
+                    used_s = UNIX_TIMESTAMP(),
+                    uses = (((uses >> 58) + 1) MOD 31) << 58 | signature << 26 | uses & 33554432 | ((uses + step) & 33554431);
                 SELECT uses, 0 INTO written, next_digest FROM holdfast_guards WHERE name = digest FOR UPDATE;
             ELSE
                 /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
@@ -222,10 +226,11 @@ BEGIN
     signing: WHILE next_digest > 0 DO -- from the last name to the first
         /*M! SET STATEMENT innodb_snapshot_isolation = ON FOR */
         SELECT uses INTO written FROM holdfast_guards WHERE name = digest FOR UPDATE;
-        IF /*M! FALSE AND */ @holdfast_snapshot <> 'none' AND written >> 26 & 4294967295 <> signature AND written > 0 THEN
+        IF (written & 33554432 OR /*M! FALSE AND */ written >> 26 & 4294967295 <> signature AND written > 0) AND @holdfast_snapshot <> 'none' THEN
             CALL holdfast_check_snapshot(digest, written, began, wait_ms);
         END IF;
-        SET written = (((written >> 58) + 1) MOD 31) << 58 | signature << 26 | ((written + IF(next_digest = 1, step, 1)) & 33554431);
+        SET written = (((written >> 58) + 1) MOD 31) << 58 | signature << 26 | written & 33554432
+                      | ((written + IF(next_digest = 1, step, 1)) & 33554431);
         UPDATE holdfast_guards
         SET stamp = IF(LENGTH(stamp) = 0 OR LOCATE(stamp, stamps) > 0, stamp, CONCAT(LEFT(stamp, 71), _binary'ffffffffffffffff')),
             used_s = UNIX_TIMESTAMP(), uses = written
@@ -260,12 +265,9 @@ BEGIN
     END IF;
 END
 ----
--- Locks one name, or a JSON array of names, until the transaction ends. It gives no permission, because nothing would take that back.
-CREATE PROCEDURE IF NOT EXISTS holdfast_lock(lock_names LONGTEXT CHARACTER SET utf8mb4 COLLATE utf8mb4_bin, wait_ms BIGINT)
-COMMENT 'revision 01'
+-- The sorted digests of one name, or of a JSON array of names.
+CREATE PROCEDURE IF NOT EXISTS holdfast_digests_of(lock_names LONGTEXT CHARACTER SET utf8mb4 COLLATE utf8mb4_bin, OUT digests LONGBLOB)
 BEGIN
-    DECLARE digests LONGBLOB;
-
     IF LEFT(lock_names, 18) = '#holdfast-digests:' THEN
         SET digests = LOWER(SUBSTR(lock_names, 19));
     ELSEIF (REGEXP_SUBSTR(lock_names, '[^[:space:]]') = '[') IS NOT TRUE THEN
@@ -290,5 +292,14 @@ BEGIN
     IF (LENGTH(digests) MOD 33 = 32) IS NOT TRUE THEN
         CALL holdfast_refuse('LK003', 'pass a name that does not begin with [, or a JSON_ARRAY of names; each is a text of 1 to 1024 bytes');
     END IF;
+END
+----
+-- Locks one name, or a JSON array of names, until the transaction ends. It gives no permission, because nothing would take that back.
+CREATE PROCEDURE IF NOT EXISTS holdfast_lock(lock_names LONGTEXT CHARACTER SET utf8mb4 COLLATE utf8mb4_bin, wait_ms BIGINT)
+COMMENT 'revision 02'
+BEGIN
+    DECLARE digests LONGBLOB;
+
+    CALL holdfast_digests_of(lock_names, digests);
     CALL holdfast_begin_work('-', digests, '-', wait_ms, 0);
 END

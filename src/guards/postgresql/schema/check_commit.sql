@@ -36,8 +36,13 @@ BEGIN
     -- One row in 256 owes the pruning for 256. Large marks count as further rows, which the transaction's first mark stands for.
     IF TG_TABLE_NAME = 'holdfast_guards' THEN
         -- The next holder compares this time with the start of its own transaction. A dump is restored without a search_path.
-        IF clock_timestamp() - NEW.used_at > interval '1 ms' AND current_schema() IS NOT NULL THEN
-            INSERT INTO holdfast_guards VALUES (NEW.name, NEW.stamp, clock_timestamp())
+        IF octet_length(NEW.name) > 32 THEN -- a reader's trace
+            IF current_schema() IS NOT NULL THEN
+                noted := holdfast_mark_shared(left(NEW.name, 32));
+            END IF;
+        ELSIF clock_timestamp() - NEW.used_at > interval '1 ms' AND current_schema() IS NOT NULL THEN
+            INSERT INTO holdfast_guards SELECT NEW.name, NEW.stamp, clock_timestamp()
+            WHERE NEW.used_at <> now() - interval '2 minutes' -- a reader has added such a row
             ON CONFLICT (name) DO UPDATE SET used_at = excluded.used_at;
         END IF;
         IF hashtextextended(NEW.name, txid_current()) & 255 <> 0 THEN

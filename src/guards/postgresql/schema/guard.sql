@@ -16,6 +16,7 @@ CREATE OR REPLACE FUNCTION holdfast_guard(mine text) RETURNS void LANGUAGE plpgs
 DECLARE
     highest      text COLLATE "C";
     is_announced boolean;
+    done         text;
 BEGIN
     IF (mine COLLATE "C" LIKE 'hs1-________________________________-___________________-_____________-________________'
         AND mine COLLATE "C" ~ '^[^-]+-[0-9a-f]+-0*[1-9][0-9]*-[0-9]+-[0-9a-f]+$') IS NOT TRUE THEN
@@ -29,6 +30,9 @@ BEGIN
         ON CONFLICT (name) DO UPDATE SET stamp = mine, used_at = excluded.used_at, alone_at = excluded.alone_at
             WHERE g.stamp <= mine AND g.used_at < now();
         IF FOUND THEN
+            IF current_setting('transaction_isolation') <> 'read committed' THEN
+                done := holdfast_check_readers(substr(mine, 5, 32));
+            END IF;
             RETURN;
         END IF;
     END IF;
@@ -48,6 +52,9 @@ BEGIN
     END IF;
     UPDATE holdfast_guards SET stamp = mine, used_at = clock_timestamp(), alone_at = holdfast_alone_at()
     WHERE name = substr(mine, 5, 32);
+    IF current_setting('transaction_isolation') <> 'read committed' THEN
+        done := holdfast_check_readers(substr(mine, 5, 32));
+    END IF;
 END $$;
 
 -- The guard for a transaction that may have read before. It waits at most wait_ms for another transaction.
@@ -69,5 +76,7 @@ BEGIN
     END IF;
     IF NOT FOUND THEN
         PERFORM holdfast_guard(mine); -- it raises the refusal, or admits an old grant that has had no successor
+    ELSIF current_setting('transaction_isolation') <> 'read committed' THEN
+        wait := holdfast_check_readers(substr(mine, 5, 32));
     END IF;
 END $$;

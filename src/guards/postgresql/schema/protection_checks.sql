@@ -21,8 +21,8 @@ BEGIN
             END IF;
             passed := current_setting(list, true);
         END IF;
-        -- The old rows of a dump would make the lists so long that the restore stalls.
-        entry := CASE WHEN NEW.used_at > now() - interval '1 minute' THEN entry || NEW.name || ',' END;
+        -- The old rows of a dump would make the lists so long that the restore stalls. A reader's rows are old, or have longer names.
+        entry := CASE WHEN NEW.used_at > now() - interval '1 minute' AND octet_length(NEW.name) = 32 THEN entry || NEW.name || ',' END;
     END IF;
     IF strpos(coalesce(passed, ''), entry) = 0 THEN
         passed := set_config(list, concat(passed, entry), true);

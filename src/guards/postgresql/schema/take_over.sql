@@ -93,7 +93,18 @@ EXCEPTION WHEN lock_not_available THEN
     RETURN false;
 END $$;
 
--- Waits for the name's advisory lock as long as lock_timeout allows, and ends an earlier holder that is silent.
+CREATE OR REPLACE FUNCTION holdfast_share_until(key bigint, deadline timestamptz) RETURNS boolean
+LANGUAGE plpgsql SET lock_timeout = 0 AS $$
+BEGIN
+    PERFORM holdfast_limit_wait(1 - holdfast_ms_since(deadline));
+    PERFORM pg_advisory_xact_lock_shared(key);
+    RETURN true;
+EXCEPTION WHEN lock_not_available THEN
+    RETURN false;
+END $$;
+
+-- Waits for the name's advisory lock as long as lock_timeout allows, and ends an earlier holder that is silent. A reader
+-- appends '-shared' to `mine`.
 CREATE OR REPLACE FUNCTION holdfast_await_name(name_key bigint, mine text) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
     deadline timestamptz := clock_timestamp() + nullif(current_setting('lock_timeout')::interval, '0');
@@ -105,10 +116,14 @@ DECLARE
     obstacle text;
     due      timestamptz;
     worked   timestamptz;
+    shares   boolean := right(mine, 7) = '-shared';
 BEGIN
     -- The waiters of a transaction lock form a queue, and one that stops to look at the holder loses its place.
     IF substr(mine, 38, 19)::numeric = 0 THEN
         IF holdfast_has_row(substr(mine, 5, 32)) THEN -- whoever has the advisory lock is waiting for this transaction
+            RETURN;
+        ELSIF holdfast_silence() = 0 AND shares THEN
+            PERFORM pg_advisory_xact_lock_shared(name_key);
             RETURN;
         ELSIF holdfast_silence() = 0 THEN
             PERFORM pg_advisory_xact_lock(name_key);
@@ -129,7 +144,8 @@ BEGIN
                 deadline := deadline + interval '1 s';
             END IF;
         END IF;
-        IF holdfast_lock_until(name_key, least(deadline, due, clock_timestamp() + pause)) THEN
+        due := least(deadline, due, clock_timestamp() + pause);
+        IF (CASE WHEN shares THEN holdfast_share_until(name_key, due) ELSE holdfast_lock_until(name_key, due) END) THEN
             RETURN;
         ELSIF clock_timestamp() >= deadline THEN
             RAISE lock_not_available USING MESSAGE = 'lock timeout; take-over is on, but ' ||
@@ -144,6 +160,17 @@ CREATE OR REPLACE FUNCTION holdfast_has_room() RETURNS boolean LANGUAGE sql AS $
     SELECT 4 * count(*) < current_setting('max_locks_per_transaction')::bigint * current_setting('max_connections')::int
     FROM pg_locks WHERE NOT fastpath
 $$;
+
+-- One of 8 advisory locks, which readers try. There are several, so that their attempts seldom meet.
+CREATE OR REPLACE FUNCTION holdfast_unannounced_key(number int) RETURNS bigint LANGUAGE sql STABLE AS $$
+    SELECT hashtextextended('holdfast_unannounced', 'holdfast_guards'::regclass::oid::bigint) # (number & 7)
+$$;
+
+-- Tells later readers that this transaction has rows without their advisory locks, so that they lock the rows too.
+CREATE OR REPLACE FUNCTION holdfast_go_unannounced() RETURNS void LANGUAGE plpgsql SET lock_timeout = '10s' AS $$
+BEGIN
+    PERFORM pg_advisory_xact_lock_shared(holdfast_unannounced_key(number)) FROM generate_series(0, 7) number;
+END $$;
 
 -- Announces a stamp before its guard. The setting holdfast.announced counts the stamps. From 16 on, that count may double
 -- only while the server has room, so that many names cannot fill its table of locks. After that, the setting is -1.
@@ -166,12 +193,14 @@ BEGIN
         IF (CASE WHEN needs_room THEN true ELSE NOT pg_try_advisory_xact_lock(name_key) END) THEN
             BEGIN
                 IF (CASE WHEN announced < 0 THEN true WHEN needs_room THEN NOT holdfast_has_room() END) THEN
+                    PERFORM holdfast_go_unannounced() WHERE announced > 0;
                     PERFORM set_config('holdfast.announced', '-1', true), holdfast_pass_unannounced(name_key, mine);
                     RETURN false;
                 ELSIF NOT pg_try_advisory_xact_lock(name_key) THEN
                     PERFORM holdfast_await_name(name_key, mine);
                 END IF;
             EXCEPTION WHEN insufficient_privilege THEN -- as for pg_locks; the caller then waits for the row
+                PERFORM holdfast_go_unannounced(), holdfast_pass_unwatched(name_key, mine);
                 RETURN false;
             END;
         END IF;
@@ -186,6 +215,17 @@ CREATE OR REPLACE FUNCTION holdfast_pass_unannounced(name_key bigint, mine text)
 BEGIN
     IF NOT pg_try_advisory_xact_lock(name_key) THEN
         PERFORM holdfast_await_name(name_key, mine);
+    END IF;
+    RAISE raise_exception;
+EXCEPTION WHEN raise_exception THEN
+    RETURN;
+END $$;
+
+-- The same for an account that may not read pg_locks. Readers may have only the advisory lock.
+CREATE OR REPLACE FUNCTION holdfast_pass_unwatched(name_key bigint, mine text) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+    IF NOT pg_try_advisory_xact_lock(name_key) AND NOT holdfast_has_row(substr(mine, 5, 32)) THEN
+        PERFORM pg_advisory_xact_lock(name_key);
     END IF;
     RAISE raise_exception;
 EXCEPTION WHEN raise_exception THEN
@@ -214,4 +254,5 @@ END $$;
 
 -- An account that was granted the older routines one by one must not need these. They run with their caller's rights.
 GRANT EXECUTE ON FUNCTION holdfast_silence, holdfast_fence_base, holdfast_earlier_holder, holdfast_end_if_silent, holdfast_lock_until,
-    holdfast_await_name, holdfast_has_room, holdfast_announce, holdfast_pass_unannounced, holdfast_probes, holdfast_keep_alive TO PUBLIC;
+    holdfast_await_name, holdfast_has_room, holdfast_announce, holdfast_pass_unannounced, holdfast_probes, holdfast_keep_alive,
+    holdfast_share_until, holdfast_unannounced_key, holdfast_go_unannounced, holdfast_pass_unwatched TO PUBLIC;

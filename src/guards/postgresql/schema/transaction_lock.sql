@@ -37,6 +37,9 @@ BEGIN
             SET stamp = CASE g.stamp WHEN '' THEN '' ELSE left(g.stamp, 71) || 'ffffffffffffffff' END,
                 used_at = clock_timestamp(), alone_at = alone
             WHERE g.used_at < now() OR NOT holdfast_is_own(g.xmin, g.used_at);
+        IF current_setting('transaction_isolation') <> 'read committed' THEN
+            wait := holdfast_check_readers(digest);
+        END IF;
     END LOOP;
 END $$;
 
@@ -65,7 +68,7 @@ BEGIN
     END IF;
 END $$;
 
-CREATE OR REPLACE FUNCTION holdfast_lock(names text[], wait_ms bigint) RETURNS void LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION holdfast_digests_of(names text[]) RETURNS text LANGUAGE plpgsql AS $$
 DECLARE
     digests text;
 BEGIN
@@ -74,7 +77,15 @@ BEGIN
     IF digests IS NULL THEN
         PERFORM holdfast_refuse('LK003', 'pass one or more names, each of 1 to 1024 bytes and none NULL');
     END IF;
-    PERFORM holdfast_lock('#holdfast-digests:' || digests, wait_ms);
+    RETURN digests;
+END $$;
+GRANT EXECUTE ON FUNCTION holdfast_digests_of TO PUBLIC;
+
+CREATE OR REPLACE FUNCTION holdfast_lock(names text[], wait_ms bigint) RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+    done text;
+BEGIN
+    done := holdfast_lock('#holdfast-digests:' || holdfast_digests_of(names), wait_ms);
 END $$;
 
 -- The lock around a client's work. The setting holdfast.works lists the tags. It is local, so it ends with the transaction,
