@@ -36,17 +36,18 @@ const (
 // pool before LockIn can end the permission to write. If the transaction ends during the work all the same, the server
 // closes the connection.
 //
-// The options are [Wait], by default 10 s, and [TakeOverThrough]. If the wait ends first, LockIn returns [ErrBusy], and
-// the transaction can go on. A deadlock, or a snapshot that has missed a holder, gives [ErrRetry], which [Retries]
-// covers inside Transact. A transaction that has ended, or a missing routine or right, gives [ErrTransaction]. After
-// any failure to lock except ErrBusy and [ErrInvalid] for an argument, LockIn has rolled tx back, so its Commit fails.
+// The options are [Wait], by default 10 s, [Shared] and [TakeOverThrough]. If the wait ends first, LockIn returns
+// [ErrBusy], and the transaction can go on. A deadlock, or a snapshot that has missed a holder, gives [ErrRetry], which
+// [Retries] covers inside Transact. A transaction that has ended, or a missing routine or right, gives
+// [ErrTransaction]. After any failure to lock except ErrBusy and [ErrInvalid] for an argument, LockIn has rolled tx
+// back, so its Commit fails.
 func LockIn(ctx context.Context, tx Tx, names []string, work func() error, options ...Option) error {
 	l, err := newTransactionLock(tx, names, options)
 	if err != nil {
 		return err
 	}
 	if tx.mysql {
-		defer tx.sweepSometimes(ctx, l.pool, len(l.digests))
+		defer tx.sweepSometimes(ctx, l.pool, len(l.digests)+len(l.shared))
 		return l.runOnMySQL(ctx, work)
 	}
 	return l.runOnPostgres(ctx, work)
@@ -57,44 +58,52 @@ type transactionLock struct {
 	tx      Tx
 	names   []string
 	digests []string
+	shared  []string // the digests of the shared names
 	limit   *waitLimit
 	pool    *sql.DB // of TakeOverThrough, or nil
 }
 
 func newTransactionLock(tx Tx, names []string, options []Option) (transactionLock, error) {
 	req := newRequest("", nil, options)
-	allowed := request{Wait: req.Wait, TakeOverThrough: req.TakeOverThrough}
+	allowed := request{Wait: req.Wait, TakeOverThrough: req.TakeOverThrough, SharedNames: req.SharedNames}
 	if !reflect.DeepEqual(req, allowed) {
-		return transactionLock{}, fail("HF_EINVALID", "LockIn has only the options Wait and TakeOverThrough")
+		return transactionLock{}, fail("HF_EINVALID", "LockIn has only the options Wait, Shared and TakeOverThrough")
 	}
-	digests, err := digestsOf(names)
-	if err != nil {
+	all := slices.Concat(names, req.SharedNames)
+	if len(all) == 0 {
+		return transactionLock{}, fail("HF_EINVALID", "LockIn needs at least one name")
+	}
+	if err := checkNames(all); err != nil {
 		return transactionLock{}, err
 	}
-	return transactionLock{tx, names, digests, newWaitLimit(req.Wait), req.TakeOverThrough}, tx.check()
+	if err := checkUnreserved(all...); err != nil {
+		return transactionLock{}, err
+	}
+	limit := newWaitLimit(req.Wait)
+	return transactionLock{tx, all, digestsOf(names), digestsOf(req.SharedNames), limit, req.TakeOverThrough}, tx.check()
 }
 
 // digestsOf returns the keys of the names' rows, in the order in which every client locks them.
-func digestsOf(names []string) (digests []string, err error) {
-	if len(names) == 0 {
-		return nil, fail("HF_EINVALID", "LockIn needs at least one name")
-	}
-	if err := checkNames(names); err != nil {
-		return nil, err
-	}
-	if err := checkUnreserved(names...); err != nil {
-		return nil, err
-	}
+func digestsOf(names []string) (digests []string) {
 	for _, name := range names {
 		sum := sha256.Sum256([]byte(name))
 		digests = append(digests, hex.EncodeToString(sum[:16]))
 	}
 	slices.Sort(digests)
-	return slices.Compact(digests), nil
+	return slices.Compact(digests)
 }
 
-// list returns the names as the routines take them, in a form that no charset can change.
-func (l transactionLock) list() string { return strings.Join(l.digests, ",") }
+// list returns all names as the routines take them, in a form that no charset can change.
+func (l transactionLock) list() string { return strings.Join(slices.Concat(l.digests, l.shared), ",") }
+
+// beginning returns the call of the routine that takes the locks, up to the end of its names.
+func (l transactionLock) beginning(tag string) string {
+	if len(l.shared) == 0 {
+		return fmt.Sprintf("holdfast_begin_work('%s', '%s'", tag, l.list())
+	}
+	exclusive, shared := orNone(strings.Join(l.digests, ",")), strings.Join(l.shared, ",")
+	return fmt.Sprintf("holdfast_begin_shared('%s', '%s', '%s'", tag, exclusive, shared)
+}
 
 func newTag() string { return fmt.Sprintf("%016x%016x", rand.Uint64(), rand.Uint64()) }
 
@@ -110,14 +119,18 @@ func (l transactionLock) countWait(ctx context.Context, take func() error) error
 func (l transactionLock) runOnPostgres(ctx context.Context, work func() error) error {
 	wait := l.limit.inDatabase()
 	if work == nil || l.tx.enclosing() != nil { // Transact has its own proof
-		err := l.takeOnPostgres(ctx, fmt.Sprintf("holdfast_lock('#holdfast-digests:%s', %d)", l.list(), wait))
+		call := fmt.Sprintf("holdfast_lock('#holdfast-digests:%s'", l.list())
+		if len(l.shared) > 0 {
+			call = l.beginning(noTag)
+		}
+		err := l.takeOnPostgres(ctx, fmt.Sprintf("%s, %d)", call, wait))
 		if err != nil || work == nil {
 			return err
 		}
 		return work()
 	}
 	tag := newTag()
-	if err := l.takeOnPostgres(ctx, fmt.Sprintf("holdfast_begin_work('%s', '%s', %d)", tag, l.list(), wait)); err != nil {
+	if err := l.takeOnPostgres(ctx, fmt.Sprintf("%s, %d)", l.beginning(tag), wait)); err != nil {
 		return err
 	}
 	if err := work(); err != nil {

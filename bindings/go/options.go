@@ -47,7 +47,8 @@ type request struct {
 	RequireShared bool    `json:"requireShared,omitempty"`
 	Lazy          bool    `json:"lazy,omitempty"`
 
-	TakeOverThrough *sql.DB `json:"takeOverThrough,omitempty"`
+	TakeOverThrough *sql.DB  `json:"takeOverThrough,omitempty"`
+	SharedNames     []string `json:"sharedNames,omitempty"`
 
 	hasKeep  bool // tells Keep(0) from no Keep
 	isLeader bool // the call is Lead
@@ -117,6 +118,13 @@ func Wait(d time.Duration) Option { return func(r *request) { r.Wait = new(milli
 // With [Gorm] or inside [Transact], take-over works without this option: the call returns ErrBusy, and a later one
 // passes. Inside a Transact with your own adapter or a wrapped pool, that needs a [Wait] that ends before the context.
 func TakeOverThrough(pool *sql.DB) Option { return func(r *request) { r.TakeOverThrough = pool } }
+
+// Shared gives [LockIn] further names, which it locks shared. Such readers exclude only the exclusive holders of a
+// name, and get no permission to write to a protected table. A name that LockIn gets in both ways is exclusive. With
+// this option, its list of exclusive names may be empty.
+func Shared(names ...string) Option {
+	return func(r *request) { r.SharedNames = append(r.SharedNames, names...) }
+}
 
 // Fair is an option of locks. It serves the waiters in the order of their arrival.
 func Fair() Option { return func(r *request) { r.Fair = true } }

@@ -62,10 +62,9 @@ func (l transactionLock) runOnMySQL(ctx context.Context, work func() error) (err
 
 func (l transactionLock) takeOnMySQL(ctx context.Context, tag string, permits permission) error {
 	stamps := orNone(strings.Join(l.tx.guardedStamps(l.digests), ","))
-	const call = "CALL holdfast_begin_work('%s', '%s', '%s', %d, %d)"
 	return l.failWith(ctx, l.countWait(ctx, func() error {
 		return l.withTakeOver(ctx, func(wait int64) error {
-			err := l.tx.exec(ctx, fmt.Sprintf(call, tag, l.list(), stamps, wait, permits))
+			err := l.tx.exec(ctx, fmt.Sprintf("CALL %s, '%s', %d, %d)", l.beginning(tag), stamps, wait, permits))
 			if tag != noTag && errors.Is(err, ErrBusy) { // after any other error, the rollback ends the tag
 				if errOfEnd := l.endOnMySQL(ctx, tag, false); errOfEnd != nil {
 					return errOfEnd

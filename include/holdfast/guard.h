@@ -75,7 +75,7 @@ HF_API const char *hf_guard_replacement(size_t index);
  * A transaction lock (docs/guide/transaction-lock.md) needs no store. On SQLite, "lock" takes a digest and stamps.
  *
  *  "lock"                    names, wait_ms   locks one name, or a list, until the transaction ends
- *  "begin_work", "end_work"                   a lock with a proof; see src/transaction/transaction-locks.md
+ *  "begin_work", "begin_shared", "end_work"   a lock with a proof; see src/transaction/transaction-locks.md
  *
  * On MySQL, take-over (docs/operation/take-over.md) needs these:
  *

@@ -180,15 +180,15 @@ typedef struct hf_lock_in_options {
     hf_work_fn *work; /* runs once the names are locked; may be NULL */
     void       *arg;
     hf_db       spare; /* an idle second connection, for take-over and pruning on MySQL; may be left out */
+
+    const char *const *shared; /* further names, which are locked shared */
+    size_t             shared_count;
 } hf_lock_in_options;
 
 #define HF_LOCK_IN_OPTIONS(...) HF_MAKE_OPTIONS_(hf_lock_in_options, __VA_ARGS__)
 #define HF_LOCK_IN_OPTIONS_INIT                                                                                        \
     {                                                                                                                  \
-        sizeof(hf_lock_in_options), NULL, NULL,                                                                        \
-        {                                                                                                              \
-            NULL, NULL                                                                                                 \
-        }                                                                                                              \
+        sizeof(hf_lock_in_options), NULL, NULL, {NULL, NULL}, NULL, 0                                                  \
     }
 
 /*
@@ -199,6 +199,9 @@ typedef struct hf_lock_in_options {
  * round trip. In your own transaction, a call with options->work takes two.
  *
  * A protected table on MySQL accepts writes only while options->work runs.
+ *
+ * The holders of options->shared exclude only a name's exclusive holders, and get no permission to write to a protected
+ * table. A name that is given in both ways is exclusive. With shared names, `count` may be 0.
  *
  * Take-over applies to this lock only after take_over_ms has set it. On MySQL, it comes when the wait has timed out. A
  * call with options->spare then ends the silent holder, waits for another second, and so passes. Inside hf_transact(),

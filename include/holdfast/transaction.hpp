@@ -38,6 +38,8 @@ struct transaction_options {
 struct lock_in_options {
     timeout wait{forever}; // which stands for 10 s
     hf_db   spare{};
+
+    std::vector<std::string> shared{}; // further names, which are locked shared
 };
 
 // A result that other languages parse. The text must be valid JSON.
@@ -201,7 +203,10 @@ inline transaction_outcome transact(hf_client *store, const std::vector<std::str
 
 inline void lock_in(hf_db db, const std::vector<std::string> &names, guarded_work work, const lock_in_options &settings)
 {
-    const hf_lock_in_options given = {sizeof given, work.work ? guarded_work::run : nullptr, &work, settings.spare};
+    const auto               shared = whole_c_strs(settings.shared);
+    const hf_lock_in_options given = {sizeof given,  work.work ? guarded_work::run : nullptr,
+                                      &work,         settings.spare,
+                                      shared.data(), settings.shared.size()};
     hf_error                 err;
 
     const int status = hf_lock_in(db, whole_c_strs(names).data(), names.size(), settings.wait.ms(), &given, &err);

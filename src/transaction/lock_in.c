@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* hf_lock_in(): its arguments, its work, and the time for which it permits writes. */
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/error.h"
@@ -14,7 +15,8 @@
 
 typedef struct lock_plan {
     hf__lock_call            call;
-    const char *const       *names;
+    const char *const       *names;  /* of both kinds */
+    const char             **joined; /* the memory of `names`, if some are shared */
     size_t                   count;
     hf_lock_in_options       options;
     const hf__scope_dialect *dialect;
@@ -51,6 +53,30 @@ static int attach(lock_plan *plan, hf_db db, const hf_lock_in_options *options)
     return status == HF_OK ? attach_spare(plan) : status;
 }
 
+/* Makes the plan's names those of both kinds. */
+static int add_shared(lock_plan *plan)
+{
+    const hf_lock_in_options *options = &plan->options;
+    hf__buffer               *lists = &plan->call.lists;
+    hf__buffer                shared = {0};
+
+    int status = plan->count > 0 ? hf__digests_of(lists, plan->names, plan->count, &plan->session.err) : HF_OK;
+    if (status == HF_OK)
+        status = hf__digests_of(&shared, options->shared, options->shared_count, &plan->session.err);
+    if (status == HF_OK)
+        hf__buffer_print(lists, "%s', '%s", plan->count > 0 ? "" : "-", shared.bytes);
+    hf__buffer_finish(&shared);
+    if (status != HF_OK)
+        return status;
+    if (lists->failed || (plan->joined = calloc(plan->count + options->shared_count, sizeof *plan->joined)) == NULL)
+        return hf__session_out_of_memory(&plan->session);
+    for (size_t i = 0; i < plan->count + options->shared_count; i++)
+        plan->joined[i] = i < plan->count ? plan->names[i] : options->shared[i - plan->count];
+    plan->names = plan->joined;
+    plan->count += options->shared_count;
+    return HF_OK;
+}
+
 static int prepare_call(lock_plan *plan, const char *const names[], size_t count, int64_t wait_ms)
 {
     if (wait_ms < 0)
@@ -59,9 +85,11 @@ static int prepare_call(lock_plan *plan, const char *const names[], size_t count
     plan->count = count;
     plan->call.wait = hf__wait_begin(wait_ms, NULL);
     plan->call.scope = plan->outer != NULL ? hf__tx_scope(plan->outer) : NULL;
-    int status = hf__digests_of(&plan->call.digests, names, count, &plan->session.err);
+    int status = plan->options.shared_count > 0 ? add_shared(plan) : HF_OK;
     if (status == HF_OK)
-        hf__names_show(plan->shown, names, count);
+        status = hf__digests_of(&plan->call.digests, plan->names, plan->count, &plan->session.err);
+    if (status == HF_OK)
+        hf__names_show(plan->shown, plan->names, plan->count);
     return status;
 }
 
@@ -131,6 +159,8 @@ int hf_lock_in(hf_db db, const char *const names[], size_t count, int64_t wait_m
     if (status != HF_OK && plan.outer != NULL)
         hf__tx_fail_with(plan.outer, &plan.session.err);
     hf__buffer_finish(&plan.call.digests);
+    hf__buffer_finish(&plan.call.lists);
+    free(plan.joined);
     hf__session_end(&plan.spare, HF_OK, NULL);
     return hf__session_end(&plan.session, status, err);
 }

@@ -53,6 +53,25 @@ def test_the_lock_lasts_until_the_commit_or_rollback(bank, name):
     assert not is_locked(bank, name) and bank.balance == 2
 
 
+@only("")
+def test_a_shared_name_excludes_a_writer_until_the_commit(bank, name):
+    with bank.begun():
+        with holdfast.lock_in(bank.db, shared=[name]):
+            holdfast.lock_in(bank.db, name + "b", shared=(name, name + "b"))
+            bank.deposit()
+        assert is_locked(bank, name) and is_locked(bank, name + "b")
+    assert not is_locked(bank, name) and bank.balance == 1
+    with pytest.raises(TypeError, match="list of names"):
+        holdfast.lock_in(bank.db, shared=name)
+
+
+@through("")
+@in_loop
+async def test_the_async_form_shares(bank, way, name):
+    async with opened(bank, way) as db, begun(db), holdfast.lock_in_async(db, shared=[name]):
+        assert is_locked(bank, name)
+
+
 @through("")
 @in_loop
 async def test_the_async_forms(bank, way, name):

@@ -16,6 +16,16 @@
 
 enum { SQLITE_LOCKED = 6 };
 
+static bool shares(const hf__lock_call *call)
+{
+    return call->lists.len > 0;
+}
+
+static const char *lists_of(const hf__lock_call *call)
+{
+    return shares(call) ? call->lists.bytes : call->digests.bytes;
+}
+
 static int refuse_without_transaction(const hf__lock_call *call)
 {
     return hf__fail(&call->session->err, HF_ETRANSACTION, "cannot lock %s: no transaction is open; begin one first",
@@ -50,7 +60,7 @@ static int call_routine(const hf__lock_call *call, const char *beginning)
 {
     hf__buffer sql = {0};
 
-    hf__buffer_print(&sql, "SELECT %s%s', %" PRId64 ")", beginning, call->digests.bytes,
+    hf__buffer_print(&sql, "SELECT %s%s', %" PRId64 ")", beginning, lists_of(call),
                      hf__wait_left_in_database_ms(call->wait));
     int status = sql.failed ? hf__session_out_of_memory(call->session) : run_with(call, sql.bytes, NULL, 0);
     hf__buffer_finish(&sql);
@@ -65,7 +75,8 @@ static int try_work(const hf__lock_call *call)
     hf__sql_error error;
     int           skipped = 0;
 
-    snprintf(beginning, sizeof beginning, "holdfast_try_work('%s', '", call->tag[0] != '\0' ? call->tag : "-");
+    snprintf(beginning, sizeof beginning, "holdfast_try_%s('%s', '", shares(call) ? "shared" : "work",
+             call->tag[0] != '\0' ? call->tag : "-");
     int status = call_routine(call, beginning);
     if (status != HF_OK)
         return status;
@@ -82,7 +93,9 @@ int hf__lock_in_postgresql(const hf__lock_call *call)
 {
     if (!call->session->adapter.in_transaction(call->session->connection))
         return refuse_without_transaction(call);
-    return call->scope != NULL ? call_routine(call, "holdfast_lock('#holdfast-digests:") : try_work(call);
+    if (call->scope == NULL)
+        return try_work(call);
+    return call_routine(call, shares(call) ? "holdfast_begin_shared('-', '" : "holdfast_lock('#holdfast-digests:");
 }
 
 int hf__lock_end_on_postgresql(const hf__lock_call *call, int status)
@@ -160,7 +173,7 @@ static int enter(const hf__lock_call *call, int64_t wait_ms, bool *needs_take_ov
     hf__session *session = call->session;
     hf__wait     wait = hf__wait_begin(wait_ms, NULL);
 
-    if (hf__permission_begin(session, call->tag, call->digests.bytes, wait_ms))
+    if (hf__permission_begin(session, call->tag, lists_of(call), shares(call), wait_ms))
         return HF_OK;
     int status = hf__sql_error_of_lock(&session->reply.error, call->shown, &session->err);
     *needs_take_over = hf__sql_error_needs_take_over(&session->reply.error, hf__wait_left_ms(wait) == 0);

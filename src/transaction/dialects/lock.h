@@ -10,7 +10,8 @@ typedef struct hf__lock_call {
     hf__session *session;
     hf__session *spare;   /* for take-over; may be NULL */
     hf__scope   *scope;   /* NULL unless hf_transact() runs the transaction */
-    hf__buffer   digests; /* of hf__digests_of() */
+    hf__buffer   digests; /* of hf__digests_of(), for the names of both kinds */
+    hf__buffer   lists;   /* with shared names: the two lists of holdfast_begin_shared, without the outer quotes */
     const char  *shown;   /* the names, for a message */
     hf__wait     wait;
     char         tag[HF_ID_HEX]; /* of the work; empty: the call only locks */

@@ -8,12 +8,12 @@
 
 enum { LOCK_IS_LOST = 31010 };
 
-bool hf__permission_begin(hf__session *session, const char *tag, const char *digests, int64_t wait_ms)
+bool hf__permission_begin(hf__session *session, const char *tag, const char *lists, bool shares, int64_t wait_ms)
 {
     hf__buffer sql = {0};
 
-    if (hf__buffer_print(&sql, "CALL holdfast_begin_work('%s', '%s', '-', %" PRId64 ", 1)", tag[0] != '\0' ? tag : "-",
-                         digests, wait_ms)) {
+    if (hf__buffer_print(&sql, "CALL holdfast_begin_%s('%s', '%s', '-', %" PRId64 ", 1)", shares ? "shared" : "work",
+                         tag[0] != '\0' ? tag : "-", lists, wait_ms)) {
         hf__session_try(session, sql.bytes, NULL, 0);
     } else {
         hf__tx_reply_clear(&session->reply);

@@ -7,7 +7,7 @@
 
 /* Returns whether the names are locked. If not, the session's reply has the error, and the caller must end the work.
  * With an empty tag, it only locks. */
-bool hf__permission_begin(hf__session *session, const char *tag, const char *digests, int64_t wait_ms);
+bool hf__permission_begin(hf__session *session, const char *tag, const char *lists, bool shares, int64_t wait_ms);
 
 /* Returns whether it has succeeded, and otherwise fills `error`. It takes the permission back in any case, if need be
  * by cutting the connection. It needs no memory. */

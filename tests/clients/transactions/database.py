@@ -146,6 +146,6 @@ class Database:
                      "WHERE datname = current_database() AND wait_event_type = 'Lock'")
         else:  # InnoDB's own list is not refreshed while it is being polled
             query = ("SELECT count(*) FROM information_schema.processlist "
-                     "WHERE db = DATABASE() AND info REGEXP '^(SET STATEMENT|INSERT|UPDATE)|FOR UPDATE$' "
+                     "WHERE db = DATABASE() AND info REGEXP '^(SET STATEMENT|INSERT|UPDATE)|(FOR UPDATE|SHARE MODE)$' "
                      "AND id <> CONNECTION_ID()")
         return self(query)[0][0]

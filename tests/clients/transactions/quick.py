@@ -18,7 +18,7 @@ SIDE_CELLS = (r"terms:|faults:|programs:|pruning: prunes|cases: (done|inside|an?
               r"mistakes: (swallowed-error|inner-roll)|"
               r"protected: (correct|no-lock|late-error|late-roll|lock-in-permission$)|lock: lock-in-old-and-new-name")
 # A main row has only these cells of the transaction lock.
-LOCK_CELLS = r"lock-in-(waiter|busy|crossed-with-key|silent-sql|old-and-new-name|permission(-with-key)?)"
+LOCK_CELLS = r"lock-in-(waiter|busy|shared|crossed-with-key|silent-sql|old-and-new-name|permission(-with-key)?)"
 # Each row has these cells of lock_faults.py, and a main row has a few more.
 LOCK_FAULTS = r"lock-in-(fault-(deadlock|cancel)|caught-(error|deadlock-and-write)(-joined)?|last-step-commit|requests)"
 LOCK_FAULTS_OF_MAIN_ROWS = r"lock-in-fault-deadlock-nested-with-key"

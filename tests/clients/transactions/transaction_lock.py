@@ -104,6 +104,38 @@ def early_read(trial):
         require_done(outcome)
 
 
+def readers_and_writers(trial):
+    """Readers meet, a writer waits for them and they for it, and a name in both lists is exclusive."""
+    first, second, shared = trial.bench.worker(0), trial.bench.worker(1), f"~{trial.name}"
+    require_done(first(*locking(trial, shared)))  # on MySQL, a name's first reader is alone
+    pause_in_payment(trial, first, *locking(trial, f"{trial.name}-quota", shared))
+    require_done(second(*locking(trial, shared, wait="wait=0")))
+    require_error(second(*locking(trial, f"~{trial.name}-quota", wait="wait=0")), "HF_BUSY", trial.name)
+    wait_to_pay(trial, second, *locking(trial))
+    first.resume()
+    outcomes = finish_all(first, second)
+    pause_in_payment(trial, first, *locking(trial, shared, trial.name))
+    wait_to_pay(trial, second, *locking(trial, shared))
+    first.resume()
+    trial.judge_each(outcomes + finish_all(first, second))
+    trial.require_nothing_held()
+
+
+def missed_reader(trial):
+    """Neither a snapshot nor an ORM's cache may hide a reader's payment from a writer."""
+    writer, reader, shared = trial.bench.worker(0), trial.bench.worker(1), f"~{trial.name}"
+    require_done(reader(*locking(trial, shared)))
+    writer.start(trial.read, "pause", *locking(trial), *trial.payment)
+    writer.await_pause()
+    paid = require_done(reader(*locking(trial, shared), *trial.payment))
+    writer.resume()
+    trial.judge_each([paid, outcome := writer.finish()])
+    if trial.database.dialect == "mysql" and not outcome.ok:
+        require_error(outcome, "HF_RETRY", "snapshot")
+    else:
+        require_done(outcome)
+
+
 def old_and_new_name(trial):
     """A nested lock repeats one name. Its other name must keep rivals out, and refresh what was read before."""
     worker, old = trial.bench.worker(0), f"{trial.name}-old"
@@ -254,6 +286,7 @@ def protected_table(trial):
         worker(*locking(trial, first, second), *words)
         require_refusal(trial, worker(*trial.first_half, command="unguarded"))
     require_refusal(trial, worker(*locking(trial, first), *trial.payment))
+    require_refusal(trial, worker(*locking(trial, first, f"~{second}"), *trial.payment))
     nested = worker(*locking(trial, first), lock(second), *trial.payment)
     overlapping = worker(*locking(trial, first), lock(first, second), *trial.payment)
     under_a_guard = worker(trial.own_locks[0], lock(first, second), *trial.payment, command="transact")
@@ -296,6 +329,8 @@ def cells_of(bench):
     yield from in_both_forms("busy", busy_name)
     yield from in_both_forms("crossed", crossed_names)
     yield "lock-in-old-and-new-name", "unguarded", old_and_new_name
+    yield from in_both_forms("shared", readers_and_writers)
+    yield "lock-in-shared-missed", "unguarded", missed_reader
     yield "lock-in-early-read", "unguarded", early_read
     yield from in_both_forms("frozen", with_take_over(holder_freezes))
     if bench.database.dialect == "mysql":  # only there does take-over need the client

@@ -32,6 +32,7 @@ log = logging.getLogger("holdfast")
 def lock_in(
     db: Any,
     *names: Name,
+    shared: Iterable[Name] = (),
     refresh: Iterable[object] = (),
     within: Seconds | None = None,
     connect: Callable[[], Any] | None = None,
@@ -58,6 +59,8 @@ def lock_in(
             With SQLAlchemy, and with a driver that has autocommit off, the call may begin the transaction. If a Session
             has only `binds`, pass `session.connection(bind_arguments={"mapper": Account})`, which takes no `refresh`.
         names: One or more names. Pass them in one call, which takes them in the same order for all callers.
+        shared: Names to lock shared, as a reader. Readers exclude only the exclusive holders of a name, and get no
+            permission to write to a protected table. A name that is also in `names` is exclusive. `names` may be empty.
         refresh: Objects from before the lock, as for `Lock.transaction()`. With Django, the reload raises
             TransactionError if it would discard a change that was made under this lock. A Session keeps its unflushed
             changes, so you can change one object and then lock the next, or lock inside a `before_flush` hook.
@@ -83,7 +86,7 @@ def lock_in(
     """
     if is_async(db):
         raise TypeError(f"this {type(db).__name__} is async; write await holdfast.lock_in_async(...)")
-    block = _Block(_prepare(db, names, refresh, within, connect, lock_only, awaited=False))
+    block = _Block(_prepare(db, names, shared, refresh, within, connect, lock_only, awaited=False))
     try:
         block.lock(_goes_to_with(sys._getframe().f_back))
     except BaseException:
@@ -95,36 +98,41 @@ def lock_in(
 def lock_in_async(
     db: Any,
     *names: Name,
+    shared: Iterable[Name] = (),
     refresh: Iterable[object] = (),
     within: Seconds | None = None,
     connect: Callable[[], Any] | None = None,
     lock_only: bool = False,
 ) -> _Pending:
-    """Like `lock_in()`, for asyncio, with the same `names`, `refresh`, `within` and `lock_only`.
+    """Like `lock_in()`, for asyncio, with the same `names`, `shared`, `refresh`, `within` and `lock_only`.
 
     Use it with await or async with. If you forget that, Holdfast logs an error and cancels the task, which has no lock.
     `db` is an AsyncSession or AsyncConnection of SQLAlchemy, or an async driver's connection. The result of `connect`
     is awaited.
     """
     _aio.require_loop()
-    return _Pending(_prepare(db, names, refresh, within, connect, lock_only, awaited=True))
+    return _Pending(_prepare(db, names, shared, refresh, within, connect, lock_only, awaited=True))
 
 
 def _prepare(
     db: Any,
     names: Sequence[Name],
+    shared: Iterable[Name],
     refresh: Iterable[object],
     within: Seconds | None,
     connect: Callable[[], Any] | None,
     lock_only: bool,
     awaited: bool,
 ) -> Locking:
-    if not names:
+    if isinstance(shared, (str, bytes)) or not isinstance(shared, Iterable):
+        raise TypeError(f"shared= takes a list of names, not {type(shared).__name__}; write shared=[name]")
+    shared_names = [_checked(name) for name in shared]
+    if not names and not shared_names:
         raise InvalidArgument("lock_in() needs at least one name, after the connection")
     if connect is not None and not callable(connect):
         raise TypeError(f"connect= takes a function that opens a connection, not {type(connect).__name__}")
     flow = Flow(Caller(), this_process().without_store, db, refresh, limit_of(None, within), awaited, lock_only)
-    return Locking(flow, [_checked(name) for name in names], connect)
+    return Locking(flow, [_checked(name) for name in names], shared_names, connect)
 
 
 def _checked(name: Name) -> bytes:

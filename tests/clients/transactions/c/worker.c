@@ -102,16 +102,22 @@ static int take_steps(hf_tx *tx, void *first);
 static int lock_and_go_on(hf_tx *tx, word *step, hf_error *error)
 {
 #ifdef HF_LOCK_IN_OPTIONS
-    const char *names[WORDS_MAX];
-    size_t      count = 0;
+    const char *names[WORDS_MAX], *shared[WORDS_MAX];
+    size_t      count = 0, shared_count = 0;
     char        list[1000];
     hf_db       spare = text_of("spare") != NULL ? driver_connect(url, NULL) : (hf_db){0};
 
     snprintf(list, sizeof list, "%s", step->value);
-    for (char *rest = list; rest != NULL && count < WORDS_MAX;)
-        names[count++] = strsep(&rest, ",");
+    for (char *rest = list; rest != NULL && count + shared_count < WORDS_MAX;) {
+        if (rest[0] == '~')
+            shared[shared_count++] = strsep(&rest, ",") + 1;
+        else
+            names[count++] = strsep(&rest, ",");
+    }
     int status = hf_lock_in(tx != NULL ? hf_tx_db(tx) : db, names, count, number_of("wait", HF_FOREVER),
-                            HF_LOCK_IN_OPTIONS(.work = take_steps, .arg = step + 1, .spare = spare), error);
+                            HF_LOCK_IN_OPTIONS(.work = take_steps, .arg = step + 1, .spare = spare, .shared = shared,
+                                               .shared_count = shared_count),
+                            error);
     if (spare.connection != NULL)
         driver_close(spare);
     return status;

@@ -69,12 +69,16 @@ void send_elsewhere(const std::string &url, const std::string &sql)
 void lock([[maybe_unused]] pqxx::work &tx, const std::string &list, [[maybe_unused]] holdfast::timeout wait)
 {
     std::istringstream       input(list);
-    std::vector<std::string> names;
+    std::vector<std::string> names, shared;
 
-    for (std::string name; std::getline(input, name, ',');)
-        names.push_back(name);
+    for (std::string name; std::getline(input, name, ',');) {
+        if (name[0] == '~')
+            shared.push_back(name.substr(1));
+        else
+            names.push_back(name);
+    }
 #ifdef HF_LOCK_IN_OPTIONS
-    holdfast::lock_in(tx, names, {wait});
+    holdfast::lock_in(tx, names, {wait, {}, shared});
 #else
     throw std::runtime_error("this release has no transaction lock");
 #endif

@@ -4,13 +4,22 @@ package main
 
 import (
 	"context"
+	"strings"
 
 	"holdfast"
 )
 
 // lock runs work under transaction locks.
-func (w worker[T]) lock(ctx context.Context, tx T, c call, names []string, work func() error) error {
+func (w worker[T]) lock(ctx context.Context, tx T, c call, all []string, work func() error) error {
 	options := c.wait
+	var names []string
+	for _, name := range all {
+		if shared, isShared := strings.CutPrefix(name, "~"); isShared {
+			options = append(options, holdfast.Shared(shared))
+		} else {
+			names = append(names, name)
+		}
+	}
 	if c.hasSpare {
 		switch l := any(w.library).(type) {
 		case sqlLibrary:

@@ -66,14 +66,16 @@ function withLateStatement(begin: Begin, text: string): Begin {
 
 let spare: Awaited<ReturnType<typeof connect>> | undefined;
 
-async function lock(call: Call, tx: object, names: string[], rest: () => Promise<void>): Promise<void> {
+async function lock(call: Call, tx: object, all: string[], rest: () => Promise<void>): Promise<void> {
   const { wait } = call.options;
+  const names = all.filter((name) => !name.startsWith('~'));
+  const shared = all.filter((name) => name.startsWith('~')).map((name) => name.slice(1));
   const target = targetOf(databaseUrl, charset);
   const needsSpare = target.isMysql && !['typeorm', 'sequelize', 'mikroorm'].includes(libraryName);
-  if (!(call.hasSpare && needsSpare)) return holdfast.lockIn(tx, names, rest, { wait });
+  if (!(call.hasSpare && needsSpare)) return holdfast.lockIn(tx, names, rest, { wait, shared });
   spare ??= await connect(libraryName === 'mariadb' ? 'mariadb' : 'mysql2', target);
   const takeOverThrough = spare.database as holdfast.LockInOptions['takeOverThrough'];
-  return holdfast.lockIn(tx, names, rest, { wait, takeOverThrough });
+  return holdfast.lockIn(tx, names, rest, { wait, shared, takeOverThrough });
 }
 
 async function work(form: Form, call: Call, tx: object): Promise<Buffer | undefined> {

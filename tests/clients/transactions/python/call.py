@@ -102,7 +102,10 @@ class Call:
 
     def _lock_in(self, names: list[str]) -> AbstractContextManager[None]:
         connect = getattr(self._library, "connect", None) if "spare" in self._options else None
-        return holdfast.lock_in(self._library.db, *names, within=self._seconds("wait"), connect=connect)
+        shared = [name[1:] for name in names if name.startswith("~")]
+        exclusive = [name for name in names if not name.startswith("~")]
+        within = self._seconds("wait")
+        return holdfast.lock_in(self._library.db, *exclusive, shared=shared, within=within, connect=connect)
 
     def _take(self, step: str, value: str) -> None:
         library = self._library

@@ -45,6 +45,7 @@ export class FreshCache {
   #isReentry(): boolean {
     const enclosing = [...this.#calls].filter((call) => call.manager === this.manager);
     const held = new Set(enclosing.flatMap((call) => call.terms.digests));
-    return this.terms.digests.every((digest) => held.has(digest));
+    const read = held.union(new Set(enclosing.flatMap((call) => call.terms.shared)));
+    return held.isSupersetOf(new Set(this.terms.digests)) && read.isSupersetOf(new Set(this.terms.shared));
   }
 }

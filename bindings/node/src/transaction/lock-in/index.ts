@@ -126,8 +126,9 @@ async function lock(session: Session, terms: Terms, reload: Reload): Promise<Hel
   try {
     if (hasLibraryEnded(session)) throw noTransaction();
     const take = () => (session.dialect === 'mysql' ? lockOnMysql(session, terms) : lockOnPostgresql(session, terms));
-    const { digests, limit } = terms;
-    return await reload.around({ digests, limit, showsAllHolders: true, take, giveUp: (held) => held.giveUp() });
+    const { digests, shared, limit } = terms;
+    const showsAllHolders = shared.length === 0;
+    return await reload.around({ digests, shared, limit, showsAllHolders, take, giveUp: (held) => held.giveUp() });
   } catch (error) {
     if (!(error instanceof HoldfastError)) throw error;
     throw new HoldfastError(error.code, `cannot lock ${listNames(terms.names)}: ${error.message}`, {

@@ -10,7 +10,7 @@ import { END_TRANSACTION, run, selectText } from '../../sql/statements';
 import { within } from '../../timers';
 import { warnOnce } from '../../warning';
 import { borrow } from '../commit';
-import type { Terms } from './terms';
+import { listAll, type Terms } from './terms';
 
 /** A pool that has given no connection by then counts as full. */
 const POOL_PATIENCE = 1000;
@@ -30,7 +30,7 @@ const queues = new WeakMap<object, Map<string, Request>>();
 /** The connection must have no transaction. It never fails. */
 export async function look(connection: Session, terms: Terms, ...earlierSteps: string[]): Promise<Finding> {
   try {
-    for (const sql of [...earlierSteps, `CALL holdfast_end_silent('${terms.digests}')`]) {
+    for (const sql of [...earlierSteps, `CALL holdfast_end_silent('${listAll(terms)}')`]) {
       await inTime(connection, run(connection, sql));
     }
     const answer = await inTime(connection, selectText(connection, ANSWER));
@@ -85,8 +85,8 @@ export async function lookThrough(pool: object, transact: Transact, terms: Terms
   for (const [key, { finding, queued, age }] of queue) {
     if ((finding && !queued) || age > REQUEST_LIFE) queue.delete(key);
   }
-  const request = queue.get(terms.digests.join()) ?? new Request(terms);
-  queue.set(terms.digests.join(), request);
+  const request = queue.get(listAll(terms)) ?? new Request(terms);
+  queue.set(listAll(terms), request);
   request.finding = undefined; // a transaction() may have served it in the queue
   await within(POOL_PATIENCE, (request.queued ??= request.borrow(transact)));
   return request.finding;

@@ -11,7 +11,7 @@ import { suspendAutocommit } from '../driver';
 import { enclosingOf } from '../enclosing';
 import { lastsUntilEnd, Permission } from './permission';
 import { withTakeOver } from './take-over';
-import type { Held, Terms } from './terms';
+import { listsOf, type Held, type Terms } from './terms';
 
 const WITHOUT_PERMISSION: Held = { async end() {}, async giveUp() {} };
 const PERMITS = { nothing: 0, writes: 1, writesAndClosesAtRollback: 2 };
@@ -62,7 +62,9 @@ async function permit(session: Session, terms: Terms): Promise<Held> {
   }
 }
 
-function beginWork(session: Session, { digests, limit }: Terms, tag: string, permits: number): Promise<unknown> {
+function beginWork(session: Session, terms: Terms, tag: string, permits: number): Promise<unknown> {
+  const { digests, shared, limit } = terms;
+  const routine = shared.length > 0 ? 'holdfast_begin_shared' : 'holdfast_begin_work';
   const stamps = digests.flatMap((digest) => guardedStamps.get(session.identity)?.get(digest) ?? []).join() || '-';
-  return run(session, `CALL holdfast_begin_work('${tag}', '${digests}', '${stamps}', ${limit.inDatabase}, ${permits})`);
+  return run(session, `CALL ${routine}('${tag}', ${listsOf(terms)}, '${stamps}', ${limit.inDatabase}, ${permits})`);
 }

@@ -8,12 +8,13 @@ import type { Session } from '../../drivers/session';
 import { codeOf, translateRefusal } from '../../sql/refusals';
 import { findAnswer, newNonce, run, unknownAnswer } from '../../sql/statements';
 import { enclosingOf } from '../enclosing';
-import { endedByWork, noTransaction, type Held, type Terms } from './terms';
+import { endedByWork, listsOf, noTransaction, type Held, type Terms } from './terms';
 
-export async function lockOnPostgresql(session: Session, { digests, limit, hasWork }: Terms): Promise<Held> {
-  const needsProof = hasWork && !enclosingOf(session); // transaction() has its own
+export async function lockOnPostgresql(session: Session, terms: Terms): Promise<Held> {
+  const needsProof = terms.hasWork && !enclosingOf(session); // transaction() has its own
   const tag = needsProof ? newNonce() : '-';
-  await lock(session, tag, `SELECT holdfast_try_work('${tag}', '${digests}', ${limit.inDatabase}) AS v`);
+  const routine = terms.shared.length > 0 ? 'holdfast_try_shared' : 'holdfast_try_work';
+  await lock(session, tag, `SELECT ${routine}('${tag}', ${listsOf(terms)}, ${terms.limit.inDatabase}) AS v`);
   return {
     async end() {
       if (!needsProof) return;

@@ -13,10 +13,10 @@ import type { Terms } from './terms';
 /** The pools in whose queue a sweep waits. It is also for the calls that come meanwhile. */
 const queued = new WeakSet<object>();
 
-export async function sweepAfterLock(session: Session, { digests, pool }: Terms): Promise<void> {
+export async function sweepAfterLock(session: Session, { names, pool }: Terms): Promise<void> {
   const needsPool = pool && !enclosingOf(session) && !(await connectionOf(session).catch(() => undefined));
-  if (!needsPool) return sweepSometimes(session, digests.length);
-  if (drawSweep(sessionOf(pool), digests.length) && !queued.has(pool)) void sweepThrough(pool);
+  if (!needsPool) return sweepSometimes(session, names.length);
+  if (drawSweep(sessionOf(pool), names.length) && !queued.has(pool)) void sweepThrough(pool);
 }
 
 async function sweepThrough(pool: object): Promise<void> {

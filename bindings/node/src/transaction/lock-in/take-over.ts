@@ -7,7 +7,7 @@ import { codeOf, hasSqlState } from '../../sql/refusals';
 import { beforeRelease, transactOnPool } from '../driver';
 import { enclosingOf } from '../enclosing';
 import { look, lookThrough } from './look';
-import type { Terms } from './terms';
+import { listAll, type Terms } from './terms';
 
 export async function withTakeOver<T>(session: Session, terms: Terms, lock: () => Promise<T>): Promise<T> {
   const end = monotonicNow() + terms.limit.inDatabase;
@@ -38,7 +38,7 @@ function lookLater(session: Session, terms: Terms): boolean {
   const outer = enclosingOf(session);
   const { origin, transactAnew } = session;
   if (outer?.transactor.isOwn) {
-    beforeRelease(session, terms.digests.join(), () => look(session, terms));
+    beforeRelease(session, listAll(terms), () => look(session, terms));
   } else if (terms.pool) {
     return true; // its request is still queued
   } else if (origin && transactAnew) {

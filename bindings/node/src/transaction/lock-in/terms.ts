@@ -18,6 +18,12 @@ export interface LockInOptions extends RefreshOption {
    */
   wait?: number;
   /**
+   * Further names, which the call locks shared. Such readers exclude only the exclusive holders of a name, and get no
+   * permission to write to a protected table. A name that is given in both ways is exclusive. With this option, the
+   * list of the exclusive names may be empty.
+   */
+  shared?: string | readonly string[];
+  /**
    * A pool of mysql2 or mariadb for the transaction's database. On MySQL, take-over needs a connection outside a
    * transaction. After a wait in vain, the call ends a silent holder through this pool, and waits one more second. If
    * the pool gives no connection within a second, the call fails with `HF_BUSY`, and its request stays in the pool's
@@ -36,6 +42,8 @@ export interface Terms extends RefreshOption {
   meter: Meter;
   /** The keys of the names' rows, in the order in which every client locks them. */
   digests: string[];
+  /** The same for the shared names, without those that are also exclusive. */
+  shared: string[];
   limit: Limit;
   pool?: object;
   hasWork: boolean;
@@ -50,22 +58,40 @@ export interface Held {
 }
 
 export function termsOf(given: unknown, hasWork: boolean, options: unknown = {}): Terms {
-  const names = checkNames(given);
+  const exclusive = checkNames(given);
+  const checked = checkOptions(options);
+  const names = [...exclusive, ...checked.shared];
   if (names.length === 0) throw invalid('lockIn() needs at least one name');
-  const digests = [...new Set(names.map((name) => digestOf(name).slice(0, 32)))].sort();
-  return { names, meter: meterAtHand(), digests, hasWork, ...checkOptions(options) };
+  const digests = digestsOf(exclusive);
+  const shared = [...digestsOf(checked.shared).difference(digests)].sort();
+  return { ...checked, names, meter: meterAtHand(), digests: [...digests].sort(), shared, hasWork };
 }
 
-function checkOptions(options: unknown): Pick<Terms, 'limit' | 'pool' | keyof RefreshOption> {
+function digestsOf(names: string[]): Set<string> {
+  return new Set(names.map((name) => digestOf(name).slice(0, 32)));
+}
+
+/** The digests of both kinds, with commas between them. */
+export function listAll({ digests, shared }: Terms): string {
+  return [...digests, ...shared].join();
+}
+
+/** The arguments that name the locks, for the routine that ends in `_work`, or with shared names in `_shared`. */
+export function listsOf({ digests, shared }: Terms): string {
+  return shared.length === 0 ? `'${digests}'` : `'${digests.join() || '-'}', '${shared}'`;
+}
+
+/** In the result, `shared` has names, and not yet their digests. */
+function checkOptions(options: unknown): Pick<Terms, 'limit' | 'shared' | 'pool' | keyof RefreshOption> {
   if (Object.prototype.toString.call(options) !== '[object Object]') {
     throw invalid('after the names, lockIn() takes a function and options; pass several names as an array');
   }
-  const { wait, refresh, lockOnly, takeOverThrough: pool, ...others } = options as LockInOptions;
+  const { wait, shared = [], refresh, lockOnly, takeOverThrough: pool, ...others } = options as LockInOptions;
   if (Object.keys(others).length > 0)
-    throw invalid('lockIn() has only the options wait, refresh, lockOnly and takeOverThrough');
+    throw invalid('lockIn() has only the options wait, shared, refresh, lockOnly and takeOverThrough');
   checkRefreshOption({ refresh, lockOnly });
   if (pool !== undefined && !isMysqlPool(pool)) throw invalid('takeOverThrough must be a pool of mysql2 or mariadb');
-  return { limit: new Limit(wait), pool, refresh, lockOnly };
+  return { limit: new Limit(wait), shared: checkNames(shared), pool, refresh, lockOnly };
 }
 
 function isMysqlPool(pool: unknown): boolean {

@@ -16,6 +16,8 @@ import { readHorizon, takeAndCompare } from './versions';
 /** A lock, a guard or a key. */
 export interface Step<T> {
   digests: readonly string[];
+  /** The digests of a transaction lock's shared names. */
+  shared?: readonly string[];
   limit: Limit;
   /** It is false for a store's lock, whose holders need not have left a trace in the database. */
   showsAllHolders?: boolean;
@@ -79,7 +81,7 @@ export class Reload {
     if (!uses) return taken;
     const giveUp = () => step.giveUp?.(taken);
     try {
-      if (await hasHadNoRival(this.session, step.digests, uses)) this.#holders.noneSince = 'ahead';
+      if (await hasHadNoRival(this.session, step, uses)) this.#holders.noneSince = 'ahead';
       const isEarly = monotonicNow() - began < wait / 2;
       if (this.#holders.noneSince || !mayRepeat || !isEarly || !(await start.goBack(giveUp))) return taken;
     } catch (error) {
@@ -90,8 +92,8 @@ export class Reload {
   }
 
   /** Gives the rows from before the reload, if that has succeeded. The lock or the later reload reports a failure. */
-  async #reloadAhead({ digests }: Step<unknown>, start: FreshStart): Promise<Uses | undefined> {
-    const uses = await readUses(this.session, digests).catch(() => undefined);
+  async #reloadAhead({ digests, shared = [] }: Step<unknown>, start: FreshStart): Promise<Uses | undefined> {
+    const uses = await readUses(this.session, [...digests, ...shared]).catch(() => undefined);
     const hasReloaded = uses && (await this.#renewal?.reloadAhead?.().catch(() => false));
     this.#holders = { isFirst: await start.goBack() };
     return hasReloaded ? uses : undefined;

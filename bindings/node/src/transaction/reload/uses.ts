@@ -5,6 +5,8 @@ import { findAnswers, newNonce, run } from '../../sql/statements';
 
 /** Each lock and guard adds 1 to these bits of `uses`. */
 const COUNT_BITS = 24;
+/** Readers set this bit of `uses`, and only the first of them counts. */
+const HAS_HAD_READERS = 1n << 25n;
 /** A row that has been unused for this long may be pruned, and its count would then begin again. */
 const PRUNING_AGE_S = 8 * 86_400;
 
@@ -18,11 +20,16 @@ export function readUses(session: Session, digests: readonly string[]): Promise<
 }
 
 /** Follows the lock. Its locking read opens no snapshot. */
-export async function hasHadNoRival(session: Session, digests: readonly string[], before: Uses): Promise<boolean> {
-  const after = await read(session, digests, 'SELECT', 'LOCK IN SHARE MODE');
+export async function hasHadNoRival(
+  session: Session,
+  { digests, shared = [] }: { digests: readonly string[]; shared?: readonly string[] },
+  before: Uses,
+): Promise<boolean> {
+  const after = await read(session, [...digests, ...shared], 'SELECT', 'LOCK IN SHARE MODE');
+  if (shared.some((digest) => before.get(digest)?.uses !== after.get(digest)?.uses)) return false;
   return digests.every((digest) => {
     const [old, now] = [before.get(digest), after.get(digest)];
-    if (!now || (old && now.usedAt - old.usedAt >= PRUNING_AGE_S)) return false;
+    if (!now || now.uses & HAS_HAD_READERS || (old && now.usedAt - old.usedAt >= PRUNING_AGE_S)) return false;
     return BigInt.asUintN(COUNT_BITS, now.uses - (old?.uses ?? 0n)) === 1n;
   });
 }

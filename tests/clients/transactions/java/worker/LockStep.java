@@ -10,9 +10,15 @@ import javax.sql.DataSource;
 final class LockStep {
     private LockStep() {}
 
-    static String run(Call call, DataSource pool, Accounts accounts, List<String> names, Callable<String> rest)
+    static String run(Call call, DataSource pool, Accounts accounts, List<String> all, Callable<String> rest)
             throws Exception {
         List<Option> options = call.options("wait");
+        List<String> names = all.stream().filter(name -> !name.startsWith("~")).toList();
+        String[] shared = all.stream()
+                .filter(name -> name.startsWith("~"))
+                .map(name -> name.substring(1))
+                .toArray(String[]::new);
+        if (shared.length > 0) options.add(Option.shared(shared));
         if (accounts instanceof PlainJdbc.Table table) {
             if (call.get("spare") != null) options.add(Option.takeOverThrough(pool));
             return Jdbc.lockIn(table.connection(), names, rest::call, options.toArray(Option[]::new));

@@ -17,10 +17,13 @@ def new_tag() -> str:
     return os.urandom(16).hex()
 
 
-def begin_work(tag: str | None, digests: Sequence[str], stamps: Sequence[str], wait_ms: int) -> str:
+def begin_work(
+    tag: str | None, digests: Sequence[str], stamps: Sequence[str], wait_ms: int, shared: Sequence[str] = ()
+) -> str:
     """With a tag, this also gives the permission to write. No value needs escaping."""
-    values = tag or "-", ",".join(digests), ",".join(stamps) or "-", wait_ms, int(bool(tag))
-    return statement("mysql", "begin_work", "{!r}").format(*values)
+    lists = (",".join(each) or "-" for each in ((digests, shared, stamps) if shared else (digests, stamps)))
+    sql = statement("mysql", "begin_shared" if shared else "begin_work", "{!r}")
+    return sql.format(tag or "-", *lists, wait_ms, int(bool(tag)))
 
 
 def end_work(tags: Sequence[str], proves: int) -> str:

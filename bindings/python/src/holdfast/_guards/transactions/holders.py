@@ -3,7 +3,8 @@
 
 Each holder writes a new version of the name's row. A cursor from before the lock still shows the version of that
 moment: its xmin is its writer, and its xmax the next one. A reload's horizon is the oldest transaction that was still
-running, so the reload has seen all that lower ids have written.
+running, so the reload has seen all that lower ids have written. Readers write no such version, so a name with their
+marker always counts as held.
 """
 
 from collections.abc import Sequence
@@ -24,12 +25,13 @@ _cursors = count()  # that of a lock which has failed stays open until its trans
 Version = tuple[int, int]  # xmin and xmax
 
 
-async def lock_and_ask(flow: Flow, digests: Sequence[str], lock: Step) -> None:
+async def lock_and_ask(flow: Flow, digests: Sequence[str], lock: Step, shares: bool) -> None:
     """Take the lock, and give the answer to the adapter."""
     if (horizon := flow.database.last_reload()) is None:
         await lock()
         return
-    query, cursor = _VERSIONS.format("', '".join(digests)), f"holdfast_versions_{next(_cursors)}"
+    markers = [f"{digest}:" for digest in digests]
+    query, cursor = _VERSIONS.format("', '".join([*digests, *markers])), f"holdfast_versions_{next(_cursors)}"
     if horizon:
         await _declare(flow, cursor, query)
     await lock()
@@ -38,7 +40,8 @@ async def lock_and_ask(flow: Flow, digests: Sequence[str], lock: Step) -> None:
     if horizon:
         old, new = _versions_in(await flow.execute(f"FETCH {cursor}")), _versions_in(row)
         await flow.execute(f"CLOSE {cursor}")
-        has_had_holder = not all(name in new and _is_seen(old.get(name), new[name], horizon) for name in digests)
+        has_seen_writers = all(name in new and _is_seen(old.get(name), new[name], horizon) for name in digests)
+        has_had_holder = shares or not has_seen_writers or not new.keys().isdisjoint(markers)
     flow.database.note_holders(has_had_holder, int(row[1]))
 
 

@@ -60,10 +60,14 @@ class Locking:
     _entry: Entry | None = None  # in that permission
     _line: Line
 
-    def __init__(self, flow: Flow, names: Sequence[bytes], connect: Callable[[], Any] | None) -> None:
-        self._flow, self._database, self._names, self._connect = flow, flow.database, names, connect
+    def __init__(
+        self, flow: Flow, names: Sequence[bytes], shared: Sequence[bytes], connect: Callable[[], Any] | None
+    ) -> None:
+        self._flow, self._database, self._names, self._connect = flow, flow.database, [*names, *shared], connect
         self._is_bare = isinstance(flow.database, DriverState)
-        self._digests = sorted({sha256(name).hexdigest()[:32] for name in names})
+        self._digests = sorted(_digests_of(names))
+        self._shared = sorted(_digests_of(shared).difference(self._digests))
+        self._held = [*self._digests, *(f"{digest}:shared" for digest in self._shared)]  # as a Permission notes them
 
     @property
     def name(self) -> str:
@@ -76,7 +80,7 @@ class Locking:
         needs_proof = for_block and self._is_bare and not await flow.call(self._outermost_block)
         self._tag = new_tag() if needs_proof else None
         await self._lock(for_block)
-        await flow.call(database.load_under_lock, flow.objects, self._digests, flow.has_loaded)
+        await flow.call(database.load_under_lock, flow.objects, self._held, flow.has_loaded)
         if for_block and self._watch:
             self._watch.open_block(self)
         elif needs_proof:
@@ -170,16 +174,16 @@ class Locking:
         stamps = await flow.call(flow.guarded_stamps)
         permission = await flow.call(self._find_permission, for_block)
         locked = permission.digests if permission else set()
-        is_new = bool(set(self._digests).difference(map(digest_in, stamps)) - locked)
+        is_new = bool(set(self._held).difference(map(digest_in, stamps)) - locked)
         if is_new and not self._is_counted:
             self._is_counted = True
             flow.meter.begin_wait(self, self._names)
         send = partial(self._send, permission, stamps, for_block)
         try:
             if self._database.dialect == "postgresql":
-                await holders.lock_and_ask(flow, self._digests, send)
+                await holders.lock_and_ask(flow, self._digests, send, bool(self._shared))
             else:
-                await ahead.load_and_lock(flow, self._digests, send, self.leave)
+                await ahead.load_and_lock(flow, self._digests, send, self.leave, self._shared)
         except Exception as error:
             if await self._may_start_over(error):
                 return False
@@ -187,10 +191,10 @@ class Locking:
             await flow.call(self._explain, error)
         flow.meter.end_wait(self, was_contest=True)
         if permission and self._entry:
-            permission.confirm(self._entry, self._digests)
+            permission.confirm(self._entry, self._held)
         if is_new and not self._is_bare:
             await flow.call(flow.watch_work)
-        await flow.sweep_later(len(self._digests))
+        await flow.sweep_later(len(self._held))
         return True
 
     # The permission
@@ -213,7 +217,7 @@ class Locking:
 
     async def _announce(self, permission: Permission, tag: str | None) -> None:
         self._line = await self._flow.line()
-        self._permission, self._entry = permission, Entry(tag, self._digests)
+        self._permission, self._entry = permission, Entry(tag, self._held)
         permission.entries.append(self._entry)
 
     # The statement
@@ -224,29 +228,34 @@ class Locking:
             return await self._send_to_mysql(permission, stamps, for_block)
         if permission:
             await self._announce(permission, None)
-        sql = statement(database.dialect, "lock", database.placeholder)
         if database.dialect == "sqlite":
-            return await self._send_to_sqlite(sql, ",".join(stamps))
-        digests = ",".join(self._digests)
-        values = (self._tag, digests) if self._tag else (f"#holdfast-digests:{digests}",)
-        if self._tag:
-            sql = statement(database.dialect, "begin_work", database.placeholder)
+            return await self._send_to_sqlite(statement("sqlite", "lock", database.placeholder), ",".join(stamps))
+        name, *values = self._call_on_postgresql()
+        sql = statement(database.dialect, name, database.placeholder)
         with (await flow.call(database.driver)).hearing(flow.report_take_over):
             await flow.call(database.attempt, sql, (*values, flow.left_ms()))
 
+    def _call_on_postgresql(self) -> tuple[str, ...]:
+        """Return the name of the statement, and its values before the wait."""
+        digests = ",".join(self._digests)
+        if self._shared:
+            return "begin_shared", self._tag or "-", digests or "-", ",".join(self._shared)
+        return ("begin_work", self._tag, digests) if self._tag else ("lock", f"#holdfast-digests:{digests}")
+
     async def _send_to_mysql(self, permission: Permission | None, stamps: Sequence[str], for_block: bool) -> None:
         """Blocks may end in any order, so each block of a driver has its own permission."""
-        flow, own = self._flow, set(self._digests)
+        flow, own = self._flow, set(self._held)
         permits = permission and ((for_block and self._watch) or not own <= permission.permitted)
         tag = new_tag() if permits else None
         if permission:
             await self._announce(permission, tag)
-        sql = begin_work(tag, self._digests, [stamp for stamp in stamps if digest_in(stamp) in own], flow.left_ms())
+        own_stamps = [stamp for stamp in stamps if digest_in(stamp) in own]
+        sql = begin_work(tag, self._digests, own_stamps, flow.left_ms(), self._shared)
         await flow.call(self._database.attempt, sql, ())
 
     async def _send_to_sqlite(self, sql: str, stamps: str) -> None:
         flow, database = self._flow, self._database
-        for digest in self._digests:
+        for digest in self._digests + self._shared:
             await flow.call(database.send_within, flow.left_ms(), database.attempt, sql, (digest, stamps))
         driver = await flow.call(database.driver)
         if not driver.can_commit():
@@ -288,7 +297,7 @@ class Locking:
                 + advice_on_snapshot(error)
             ) from error
         if is_timeout(error):
-            one_of = "one of " if len(self._digests) > 1 else ""
+            one_of = "one of " if len(self._held) > 1 else ""
             raise Busy(f"another transaction still holds {one_of}{name!r}; {self._advice(error)}") from error
         raise error
 
@@ -321,7 +330,7 @@ class Locking:
         return True
 
     def _new_look(self) -> take_over.Look:
-        return take_over.Look(",".join(self._digests), self._flow.count_take_over)
+        return take_over.Look(",".join(self._digests + self._shared), self._flow.count_take_over)
 
     async def _cancel_and_look(self) -> take_over.Look:
         """A session returns its connection to the pool at the end of its transaction."""
@@ -332,6 +341,10 @@ class Locking:
         if self._is_bare:
             await look.through(flow.execute)
         return look
+
+
+def _digests_of(names: Sequence[bytes]) -> set[str]:
+    return {sha256(name).hexdigest()[:32] for name in names}
 
 
 def _permission_of_block(block: Flow, line: Line) -> Permission:

@@ -18,6 +18,7 @@ import holdfast.spring.TransactionLocker;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -90,6 +91,16 @@ class TransactionLockTest {
             else accounts.setBalance(id, balance);
             return balance;
         }
+
+        @TransactionLock(shared = "#event", waitAtMost = "1s")
+        public Object browse(String event, Callable<?> work) throws Exception {
+            return work.call();
+        }
+
+        @TransactionLock(key = "#quota", shared = "#event", waitAtMost = "1s")
+        public Object buy(String event, String quota, Callable<?> work) throws Exception {
+            return work.call();
+        }
     }
 
     @DynamicPropertySource
@@ -118,6 +129,37 @@ class TransactionLockTest {
 
     private int writeAndFail() {
         throw new IllegalStateException("has written " + write());
+    }
+
+    @Test
+    void readersMeetAndExcludeAWriter() throws Exception {
+        String event = newName();
+        service.browse(event, () -> null);
+        Callable<?> rivals = () -> {
+            assertCode("HF_BUSY", () -> cashier.withoutWait(event, () -> null));
+            return locker.lockIn(List.of(), () -> "met", Option.shared(event));
+        };
+        Callable<?> thirdReader = () -> service.browse(event, () -> inBackground(rivals).get());
+        Callable<?> secondReader =
+                () -> cashier.request(() -> service.buy(event, newName(), () -> inBackground(thirdReader).get()));
+        assertEquals("met", service.buy(event, id, () -> write() == 1 ? inBackground(secondReader).get() : null));
+        assertEquals(1, balance());
+    }
+
+    @Test
+    void aSharedNameHasThePrefixAndGivesNoPermission() throws Exception {
+        cashier.locked(id, () -> inBackground(() -> {
+            assertCode("HF_BUSY", () -> service.browse(id, () -> null));
+            Option noWait = Option.waitAtMost(Duration.ZERO);
+            assertCode("HF_BUSY", () -> locker.lockIn(List.of(), () -> null, Option.shared(id), noWait));
+            return null;
+        }).get());
+        assertThat(assertThrows(Exception.class, () -> service.browse(id, this::write)))
+                .hasStackTraceContaining("LK012");
+        Callable<?> innerWriter = () -> cashier.lockedInNewTransaction(id, this::write);
+        assertCode("HF_WOULD_DEADLOCK", () -> service.browse(id, innerWriter));
+        service.browse(id, () -> cashier.locked(id, this::write));
+        assertEquals(1, balance());
     }
 
     @ParameterizedTest

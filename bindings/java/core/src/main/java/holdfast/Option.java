@@ -97,6 +97,18 @@ public final class Option {
     }
 
     /**
+     * Gives a transaction lock further names, which it locks shared. Such readers exclude only the exclusive holders of
+     * a name, and get no permission to write to a protected table. A name that is given in both ways is exclusive. With
+     * this option, the collection of the exclusive names may be empty.
+     *
+     * @param names all shared names of the call
+     * @return an option for {@link Jdbc#lockIn}
+     */
+    public static Option shared(String... names) {
+        return new Option(Options.SHARED_NAMES, names.clone());
+    }
+
+    /**
      * Lets a waiter for a transaction lock end a silent holder on MySQL, which takes a second connection. PostgreSQL
      * needs no such option. Nor does a transaction of Spring or of {@link Transactions}: it looks for the holder on its
      * own connection after it has ended, so that the next call passes.

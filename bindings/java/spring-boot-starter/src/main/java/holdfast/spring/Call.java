@@ -19,6 +19,7 @@ final class Call {
     /** Null without {@link Once}. */
     final String key;
 
+    final List<Option> lockOptions;
     final List<Option> onceOptions;
     /** The loss of a lock that the caller learns of only after the work is marked as done, or null. */
     HoldfastException loss;
@@ -44,6 +45,7 @@ final class Call {
         String prefix = settings.prefixes.get().current();
         names = settings.names(prefix, invocation.getArguments());
         key = settings.key(prefix, invocation.getArguments());
+        lockOptions = settings.lockOptions(prefix, invocation.getArguments());
         onceOptions = settings.onceOptions(invocation.getArguments());
     }
 

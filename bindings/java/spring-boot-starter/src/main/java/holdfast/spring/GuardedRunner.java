@@ -120,7 +120,7 @@ final class GuardedRunner implements Runner {
     }
 
     private List<Option> optionsOf(Call call) {
-        List<Option> options = new ArrayList<>(settings.lockOptions);
+        List<Option> options = new ArrayList<>(call.lockOptions);
         options.addAll(call.onceOptions);
         options.add(Option.retries(settings.retries));
         if (settings.hasTransactionLock()) options.add(Bridge.lockFirst(call.names));

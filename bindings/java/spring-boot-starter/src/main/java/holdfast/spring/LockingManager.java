@@ -8,7 +8,9 @@ import holdfast.SpringGuards;
 import holdfast.SpringTransactions;
 import holdfast.internal.bridge.Bridge;
 import holdfast.internal.spring.locks.SpringLocks;
+import holdfast.internal.values.Options;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.stream.Stream;
 import javax.sql.DataSource;
@@ -42,9 +44,20 @@ record LockingManager(
                     + "that manager in @Transactional beside @TransactionLock, or use REQUIRES_NEW";
             throw HoldfastException.of("HF_ETRANSACTION", text);
         }
-        if (inMemory != null) inMemory.joinUnlessBusy(names, Bridge.membersOf(options));
+        if (inMemory != null) joinInMemory(names, Bridge.membersOf(options));
         else new SpringGuards(dataSource).lockIn(names, options);
         return work.run();
+    }
+
+    /** Without the guards' routines, a shared name is exclusive too. */
+    private void joinInMemory(List<String> names, Map<String, Object> options) {
+        List<String> all = Stream.concat(names.stream(), Options.sharedNamesOf(options).stream())
+                .distinct()
+                .sorted()
+                .toList();
+        if (all.isEmpty()) throw HoldfastException.of("HF_EINVALID", "lockIn needs the name of a lock");
+        options.remove(Options.SHARED_NAMES);
+        inMemory.joinUnlessBusy(all, options);
     }
 
     /**

@@ -56,6 +56,7 @@ final class Settings {
     private final Once once;
     private final Set<Scheduled> schedules;
     private final List<Key> lockKeys = new ArrayList<>();
+    private final List<Key> sharedKeys = new ArrayList<>();
     private final List<Option> onceOptions = new ArrayList<>();
     private Key onceKey;
     private Key request;
@@ -119,7 +120,19 @@ final class Settings {
 
     /** Returns the names of the locks, sorted so that all callers take them in one order. */
     List<String> names(String prefix, Object[] arguments) {
-        return lockKeys.stream()
+        return namesOf(lockKeys, prefix, arguments);
+    }
+
+    /** Returns the options of the lock, with the shared names of one call. */
+    List<Option> lockOptions(String prefix, Object[] arguments) {
+        if (sharedKeys.isEmpty()) return lockOptions;
+        List<Option> options = new ArrayList<>(lockOptions);
+        options.add(Option.shared(namesOf(sharedKeys, prefix, arguments).toArray(String[]::new)));
+        return options;
+    }
+
+    private static List<String> namesOf(List<Key> keys, String prefix, Object[] arguments) {
+        return keys.stream()
                 .flatMap(key -> key.names(arguments).stream())
                 .map(prefix::concat)
                 .distinct()
@@ -180,14 +193,19 @@ final class Settings {
     }
 
     private void readLock(String[] keys) {
-        require(keys.length > 0, "its key is empty");
+        require(keys.length > 0 || !sharedKeys.isEmpty(), "its key is empty");
         require(retries >= 0, "retries must not be negative");
-        Arrays.stream(keys)
+        lockKeys.addAll(parseNames(keys));
+    }
+
+    private List<Key> parseNames(String[] keys) {
+        return Arrays.stream(keys)
                 .map(key -> new Key(resolve(key), method, beans, true))
-                .forEach(lockKeys::add);
+                .toList();
     }
 
     private void readTransactionLock(boolean isTransactional) {
+        sharedKeys.addAll(parseNames(transactionLock.shared()));
         readLock(transactionLock.key());
         require(isTransactional, "its propagation begins no transaction; use REQUIRED or REQUIRES_NEW");
         require(

@@ -50,7 +50,16 @@ public @interface TransactionLock {
      *
      * @return expressions such as {@code "'account:' + #id"}
      */
-    String[] key();
+    String[] key() default {};
+
+    /**
+     * Further names, which the call locks shared. Such readers exclude only the exclusive holders of a name, and get no
+     * permission to write to a protected table. A name that {@link #key} gives too is exclusive. A method needs at
+     * least one of the two attributes.
+     *
+     * @return expressions as in {@link #key}
+     */
+    String[] shared() default {};
 
     /**
      * The classes of the JPA entities whose new {@code @Version} or deletion the lock accepts. The lock brings all

@@ -34,7 +34,7 @@ record TransactionLockRunner(
         if (settings.isPeriodic()) {
             throw refusal("is a periodic job, which cannot join a transaction; call it outside, or use REQUIRES_NEW");
         }
-        Option[] options = call.withWait(settings.lockOptions);
+        Option[] options = call.withWait(call.lockOptions);
         return locking.join(call.names, () -> form == null ? runMethod(call) : runOnce(call, form), options);
     }
 

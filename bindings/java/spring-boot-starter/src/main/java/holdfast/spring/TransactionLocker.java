@@ -4,9 +4,12 @@ package holdfast.spring;
 import holdfast.HoldfastException;
 import holdfast.Jdbc;
 import holdfast.Option;
+import holdfast.internal.bridge.Bridge;
+import holdfast.internal.values.Options;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.List;
+import org.springframework.util.ObjectUtils;
 import org.springframework.util.StringUtils;
 
 /**
@@ -36,7 +39,7 @@ public class TransactionLocker {
     /**
      * Locks these names until the thread's open transaction ends.
      *
-     * @param names at least one name. Their order does not matter
+     * @param names at least one name, unless there is {@link Option#shared}. Their order does not matter
      * @param options {@link Option#waitAtMost}, by default 10 s, {@link Option#refresh} and {@link Option#lockOnly}
      * @throws HoldfastException.Busy if the wait ends first. The transaction can go on
      * @throws HoldfastException.Retry after a deadlock, or if the transaction's snapshot hides an earlier holder's
@@ -48,7 +51,8 @@ public class TransactionLocker {
             String text = "no transaction is open; call lockIn inside @Transactional, or give it the work";
             throw HoldfastException.of("HF_ETRANSACTION", text);
         }
-        translation.around(() -> manager.join(withPrefix(names), () -> null, options));
+        Option[] all = withPrefix(options);
+        translation.around(() -> manager.join(withPrefix(names), () -> null, all));
     }
 
     /**
@@ -56,7 +60,7 @@ public class TransactionLocker {
      *
      * @param <T> the type of the result
      * @param <E> the checked exception of the work
-     * @param names at least one name. Their order does not matter
+     * @param names at least one name, unless there is {@link Option#shared}. Their order does not matter
      * @param work what to do under the locks
      * @param options {@link Option#waitAtMost}, {@link Option#refresh}, {@link Option#lockOnly} and
      *     {@link Option#retries}, as in {@link TransactionLock}
@@ -65,7 +69,8 @@ public class TransactionLocker {
      */
     public <T, E extends Exception> T lockIn(Collection<String> names, Jdbc.LockedWork<T, E> work, Option... options)
             throws E {
-        return translation.around(() -> joinOrBegin(withPrefix(names), () -> Translation.undoneIn(work), options));
+        Option[] all = withPrefix(options);
+        return translation.around(() -> joinOrBegin(withPrefix(names), () -> Translation.undoneIn(work), all));
     }
 
     @SuppressWarnings("unchecked") // only the work returns a result, or throws a checked exception
@@ -79,8 +84,14 @@ public class TransactionLocker {
         }
     }
 
+    private Option[] withPrefix(Option[] options) {
+        List<String> shared = withPrefix(Options.sharedNamesOf(Bridge.membersOf(options)));
+        if (shared.isEmpty()) return options;
+        return ObjectUtils.addObjectToArray(options, Option.shared(shared.toArray(String[]::new)));
+    }
+
     private List<String> withPrefix(Collection<String> names) {
-        if (names.isEmpty() || !names.stream().allMatch(StringUtils::hasLength)) {
+        if (!names.stream().allMatch(StringUtils::hasLength)) {
             throw HoldfastException.of("HF_EINVALID", "lockIn needs names that are neither null nor empty");
         }
         return names.stream()

@@ -20,6 +20,7 @@ import holdfast.internal.values.Options;
 import holdfast.internal.values.Refresh;
 import java.sql.Connection;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
@@ -37,6 +38,8 @@ public final class LockIn {
 
     /** Sorted, and without duplicates. */
     public final List<String> digests;
+    /** The same for the shared names, without those that are also exclusive. */
+    public final List<String> shared;
 
     private final List<String> names;
     private final Deadline deadline;
@@ -46,10 +49,19 @@ public final class LockIn {
     private final Tally tally;
     private final Refresh refresh;
 
-    public LockIn(Collection<String> names, long wait, DataSource pool, Tally tally, Refresh refresh) {
+    public LockIn(
+            Collection<String> exclusive,
+            Collection<String> sharedNames,
+            long wait,
+            DataSource pool,
+            Tally tally,
+            Refresh refresh) {
+        names = Stream.concat(exclusive.stream(), sharedNames.stream()).toList();
         if (names.isEmpty()) throw HoldfastException.of("HF_EINVALID", "lockIn needs the name of a lock");
-        digests = names.stream().map(LockIn::digestOf).distinct().sorted().toList();
-        this.names = List.copyOf(names);
+        digests = digestsOf(exclusive).toList();
+        shared = digestsOf(sharedNames)
+                .filter(digest -> Collections.binarySearch(digests, digest) < 0)
+                .toList();
         deadline = Deadline.in(Math.min(wait, WAIT_MAX));
         this.pool = pool;
         this.tally = tally;
@@ -57,12 +69,26 @@ public final class LockIn {
     }
 
     public static LockIn of(Collection<String> names, Map<String, Object> terms) {
-        if (!Set.of("wait", Options.POOL, Options.REFRESH, Options.LOCK_ONLY).containsAll(terms.keySet())) {
+        if (!Set.of("wait", Options.SHARED_NAMES, Options.POOL, Options.REFRESH, Options.LOCK_ONLY)
+                .containsAll(terms.keySet())) {
             throw HoldfastException.of(
-                    "HF_EINVALID", "lockIn has only the options waitAtMost, refresh, lockOnly and takeOverThrough");
+                    "HF_EINVALID",
+                    "lockIn has only the options waitAtMost, shared, refresh, lockOnly and takeOverThrough");
         }
         long wait = Database.waitOf(terms);
-        return new LockIn(names, wait, (DataSource) terms.get(Options.POOL), Tally.PROCESS, Refresh.of(terms));
+        DataSource pool = (DataSource) terms.get(Options.POOL);
+        return new LockIn(names, Options.sharedNamesOf(terms), wait, pool, Tally.PROCESS, Refresh.of(terms));
+    }
+
+    private static Stream<String> digestsOf(Collection<String> names) {
+        return names.stream().map(LockIn::digestOf).distinct().sorted();
+    }
+
+    /** Returns the call of the routine that takes these locks, up to the end of its names. */
+    static String beginning(String tag, List<String> digests, List<String> shared) {
+        String list = digests.isEmpty() ? "-" : String.join(",", digests);
+        if (shared.isEmpty()) return "holdfast_begin_work('" + tag + "', '" + list + "'";
+        return "holdfast_begin_shared('" + tag + "', '" + list + "', '" + String.join(",", shared) + "'";
     }
 
     private static String digestOf(String name) {
@@ -108,20 +134,20 @@ public final class LockIn {
 
     private void takeIn(Framework.Managed managed, LockedRows rows) {
         Reload reload = Framework.CURRENT.reload(refresh);
-        ReloadAhead ahead = new ReloadAhead(rows.database.connection, reload);
+        ReloadAhead ahead = new ReloadAhead(rows.database.connection, reload, shared);
         managed.lockIn(() -> ahead.around(digests, this::left, () -> take(rows, true)), reload);
     }
 
     /** Returns whether any name is new to the transaction. */
     private boolean take(LockedRows rows, boolean joins) {
-        if (rows.wouldWaitForOwnThread(digests)) {
+        if (rows.wouldWaitForOwnThread(digests, shared)) {
             String text = "an outer transaction of this thread holds " + this + ", so this one would wait for it in "
                     + "vain; remove REQUIRES_NEW, or make the call after the outer transaction";
             throw HoldfastException.of("HF_WOULD_DEADLOCK", text);
         }
         boolean precedesScope = !joins && rows.owner == TransactionOwner.SCOPE; // which overwrites the permission
         LongConsumer request = rows.database.isMysql
-                ? wait -> rows.lock(digests, wait, !precedesScope)
+                ? wait -> rows.lock(digests, shared, wait, !precedesScope)
                 : wait -> lockOnPostgresql(rows.database, null, wait, joins);
         try {
             if (joins) join(rows.database, rows, request);
@@ -130,17 +156,17 @@ public final class LockIn {
             if (rows.database.isMysql) rows.rollBackTo(0); // a deadlock has freed all rows
             throw e;
         }
-        return rows.add(digests);
+        return rows.add(LockedRows.entriesOf(digests, shared));
     }
 
     private <T, E extends Exception> T onBareConnection(Database database, Work<T, E> work) throws E {
         Permission permission = new Permission(database);
         String tag = work == null || database.isMysql ? null : newTag();
         LongConsumer request = database.isMysql
-                ? wait -> permission.lock(digests, List.of(), wait, work != null)
+                ? wait -> permission.lock(digests, shared, List.of(), wait, work != null)
                 : wait -> lockOnPostgresql(database, tag, wait, true);
         join(database, null, request);
-        Sweep.sometimesThrough(pool, database, digests.size());
+        Sweep.sometimesThrough(pool, database, names.size());
         boolean wasInWork = isInWork();
         try {
             Framework.CURRENT.reload(refresh).afterLock();
@@ -171,8 +197,10 @@ public final class LockIn {
      * after a timeout with a silent rollback.
      */
     private void lockOnPostgresql(Database database, String tag, long wait, boolean joins) {
-        String routine = tag == null ? "holdfast_lock('#holdfast-digests:" : "holdfast_begin_work('" + tag + "', '";
-        String sql = "SELECT " + routine + String.join(",", digests) + "', " + wait + ")";
+        String call = tag == null && shared.isEmpty()
+                ? "holdfast_lock('#holdfast-digests:" + String.join(",", digests) + "'"
+                : beginning(tag == null ? "-" : tag, digests, shared);
+        String sql = "SELECT " + call + ", " + wait + ")";
         if (!joins) database.send(sql);
         else if (Shards.wraps(database.connection)) Shards.sendOrForbidCommit(database, () -> database.send(sql));
         else Savepoint.around(database, sql, database::send);
@@ -219,8 +247,9 @@ public final class LockIn {
             boolean isBusy = TakeOver.isAskedFor(e);
             // With innodb_rollback_on_timeout, a timeout comes as LK008.
             if (!isBusy && !(left() == 0 && SqlErrors.isRefusal(e, "LK008"))) throw e;
-            boolean hasEnded = pool != null && takeOver.lookThrough(pool, database.catalog(), digests);
-            if (!hasEnded && rows != null) takeOver.lookAtEnd(rows, digests);
+            List<String> all = Stream.concat(digests.stream(), shared.stream()).toList();
+            boolean hasEnded = pool != null && takeOver.lookThrough(pool, database.catalog(), all);
+            if (!hasEnded && rows != null) takeOver.lookAtEnd(rows, all);
             if (!hasEnded || !isBusy) throw e;
             request.accept(Math.max(left(), TakeOver.PATIENCE));
         }

@@ -12,6 +12,7 @@ import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.Stream;
 import javax.sql.DataSource;
 
 /**
@@ -21,6 +22,8 @@ import javax.sql.DataSource;
 public final class LockedRows {
     /** Those of the thread's transactions, including the suspended ones. */
     private static final ThreadLocal<List<LockedRows>> OPEN = ThreadLocal.withInitial(ArrayList::new);
+    /** It follows the digest in the entry of a shared lock. */
+    private static final String SHARED = ":shared";
 
     public final Database database;
     /** The source of the connection. */
@@ -68,10 +71,20 @@ public final class LockedRows {
     }
 
     /** Tells whether another transaction of this thread has locked one of these rows in the same database. */
-    boolean wouldWaitForOwnThread(List<String> digests) {
+    boolean wouldWaitForOwnThread(List<String> digests, List<String> shared) {
         return OPEN.get().stream()
-                .filter(other -> other != this && other.hasAny(Set.copyOf(digests)))
+                .filter(other -> other != this && other.conflictsWith(digests, shared))
                 .anyMatch(other -> other.database.address().equals(database.address()));
+    }
+
+    private boolean conflictsWith(List<String> digests, List<String> shared) {
+        return hasAny(Set.copyOf(entriesOf(digests, digests))) || hasAny(Set.copyOf(shared));
+    }
+
+    /** Returns the argument of {@link #add} for a transaction lock. */
+    static List<String> entriesOf(List<String> digests, List<String> shared) {
+        return Stream.concat(digests.stream(), shared.stream().map(digest -> digest + SHARED))
+                .toList();
     }
 
     boolean hasAny(Set<String> digests) {
@@ -93,11 +106,11 @@ public final class LockedRows {
     }
 
     /** Takes transaction locks on MySQL, and gives the permission for new names if asked to. */
-    void lock(List<String> digests, long wait, boolean permits) {
+    void lock(List<String> digests, List<String> shared, long wait, boolean permits) {
         List<String> stamps = entries.stream()
                 .filter(entry -> isStamp(entry) && digests.contains(digestOf(entry)))
                 .toList();
-        permission.lock(digests, stamps, wait, permits && !entries.containsAll(digests));
+        permission.lock(digests, shared, stamps, wait, permits && !entries.containsAll(entriesOf(digests, shared)));
     }
 
     /** Notes rows that a routine has locked. Returns whether any of them is new. */

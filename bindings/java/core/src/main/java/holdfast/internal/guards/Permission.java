@@ -53,19 +53,19 @@ public final class Permission {
      * @param stamps those that the transaction has guarded for these names
      * @param permits whether the lock gives a permission, which the caller must then end
      */
-    void lock(List<String> digests, List<String> stamps, long wait, boolean permits) {
-        if (permits) begin(digests, digests, stamps, wait);
-        else database.send(beginning(NONE, digests, stamps, wait));
+    void lock(List<String> digests, List<String> shared, List<String> stamps, long wait, boolean permits) {
+        if (permits) begin(LockedRows.entriesOf(digests, shared), digests, shared, stamps, wait);
+        else database.send(beginning(NONE, digests, shared, stamps, wait));
     }
 
     /** Follows the guard of a join, whose routine gives neither a permission nor a proof. */
     void addGuard(List<String> digests, List<String> stamps) {
-        begin(stamps, digests, stamps, 0);
+        begin(stamps, digests, List.of(), stamps, 0);
     }
 
     /** Permits what was locked before the transaction's scope. That scope has its own proof, and ends this too. */
     public void addLocked(List<String> digests) {
-        if (!database.isMysql) return;
+        if (!database.isMysql || digests.isEmpty()) return;
         String tag = LockIn.newTag();
         String list = String.join(",", digests);
         byte[] entry = Utf8.encode("[" + tag + "," + list + "]");
@@ -73,11 +73,11 @@ public final class Permission {
         if (list.length() > UNINDEXED_MAX) database.send("CALL holdfast_index('" + tag + "', '" + list + "', TRUE)");
     }
 
-    private void begin(List<String> rows, List<String> digests, List<String> stamps, long wait) {
+    private void begin(List<String> rows, List<String> digests, List<String> shared, List<String> stamps, long wait) {
         keepDriver();
         Entry entry = new Entry(LockIn.newTag(), rows, database.catalog());
         try {
-            database.send(beginning(entry.tag, digests, stamps, wait));
+            database.send(beginning(entry.tag, digests, shared, stamps, wait));
         } catch (RuntimeException e) {
             takeBack(List.of(entry), e);
             throw e;
@@ -85,10 +85,11 @@ public final class Permission {
         entries.add(entry);
     }
 
-    private static String beginning(String tag, List<String> digests, List<String> stamps, long wait) {
+    private static String beginning(
+            String tag, List<String> digests, List<String> shared, List<String> stamps, long wait) {
         String guarded = stamps.isEmpty() ? NONE : String.join(",", stamps);
-        String texts = String.join("', '", tag, String.join(",", digests), guarded);
-        return "CALL holdfast_begin_work('" + texts + "', " + wait + ", " + (tag.equals(NONE) ? 0 : 1) + ")";
+        String call = LockIn.beginning(tag, digests, shared);
+        return "CALL " + call + ", '" + guarded + "', " + wait + ", " + (tag.equals(NONE) ? 0 : 1) + ")";
     }
 
     /**

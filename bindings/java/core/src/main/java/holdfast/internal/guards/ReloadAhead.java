@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
+import java.util.stream.Stream;
 
 /**
  * Reloads an ORM's objects before a lock that comes first in a transaction of MySQL, in a snapshot that it closes
@@ -24,11 +25,19 @@ public final class ReloadAhead {
 
     private final Connection connection;
     private final Reload reload;
+    /** The digests that the step locks shared. */
+    private final List<String> shared;
+
     private Savepoint start;
     /** As they were at the reload. Null if there was none that can replace a later one. */
     private Uses uses;
 
     public ReloadAhead(Connection connection, Reload reload) {
+        this(connection, reload, List.of());
+    }
+
+    public ReloadAhead(Connection connection, Reload reload, List<String> shared) {
+        this.shared = shared;
         this.connection = connection;
         this.reload = reload;
     }
@@ -99,7 +108,9 @@ public final class ReloadAhead {
     /** The savepoint stays, because its release would also release those that the lock sets. */
     private void reloadInOwnSnapshot(List<String> digests) {
         try {
-            uses = new Uses(new Database(connection), digests);
+            uses = new Uses(
+                    new Database(connection),
+                    Stream.concat(digests.stream(), shared.stream()).toList());
             if (!reload.runAhead(connection)) uses = null;
         } catch (HoldfastException e) {
             uses = null; // the lock has the better message, as for a missing schema

@@ -23,6 +23,8 @@ public final class RowWatch {
     private final String stamp;
     /** Null above READ COMMITTED. */
     private final Row atLock;
+    /** A checksum of the traces that the name's readers had left at the lock. It is empty if there were none. */
+    private String tracesAtLock = "";
     /** The row that another guard of the same grant has replaced, or null. */
     private Row replaced;
 
@@ -35,7 +37,43 @@ public final class RowWatch {
     public RowWatch(Connection connection, String stamp) {
         database = Database.single(connection);
         this.stamp = stamp;
-        atLock = Database.hidesCommits(connection) ? null : read(database, stamp, "");
+        atLock = Database.hidesCommits(connection) ? null : readAtLock();
+    }
+
+    /** Only a name's first reader changes its row. See src/transaction/shared-locks.md. */
+    private Row readAtLock() {
+        if (database.isMysql) {
+            Row row = read(database, stamp, "");
+            if ((row.version & Uses.HAS_HAD_READERS) != 0) tracesAtLock = readTraces();
+            return row;
+        }
+        String name = LockedRows.digestOf(stamp);
+        String row = "(SELECT CONCAT(xmin, ' ', stamp) FROM holdfast_guards WHERE name = '" + name + "')";
+        String[] parts = database.ask("SELECT CONCAT(COALESCE(" + row + ", '0 '), ' ', (" + tracesQuery() + "))")
+                .split(" ", -1);
+        tracesAtLock = parts[2];
+        return new Row(Long.parseLong(parts[0]), parts[1]);
+    }
+
+    private String tracesQuery() {
+        String name = LockedRows.digestOf(stamp);
+        String query = database.isMysql
+                ? "SELECT CONCAT(SUM(CRC32(CONCAT(name, keep_ms, expires_at)))) FROM holdfast_done "
+                        + "WHERE name BETWEEN _binary'#holdfast-readers-%s' AND _binary'#holdfast-readers-%<s~'"
+                : "SELECT sum(xmin::text::bigint) FROM holdfast_guards WHERE name BETWEEN '%s:' AND '%<s;'";
+        return query.formatted(name);
+    }
+
+    private String readTraces() {
+        String query = tracesQuery();
+        return String.valueOf(database.isMysql ? database.query(query, row -> row.getString(1)) : database.ask(query));
+    }
+
+    private Runnable withCheckOfReaders(Runnable check) {
+        return () -> {
+            check.run();
+            requireUnchanged(tracesAtLock.isEmpty() || tracesAtLock.equals(readTraces()));
+        };
     }
 
     /** Call it before the grant is guarded in any other way, since that changes the row too. */
@@ -67,7 +105,7 @@ public final class RowWatch {
             if (atLock == null && !hasRow) return false;
         }
         boolean needsCheck = atLock != null && replaced == null && !hasRow;
-        guard.accept(needsCheck ? new Guard.Check(prepareCheck(), false) : Guard.Check.NONE);
+        guard.accept(needsCheck ? new Guard.Check(withCheckOfReaders(prepareCheck()), false) : Guard.Check.NONE);
         return true;
     }
 

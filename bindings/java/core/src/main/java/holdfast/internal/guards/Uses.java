@@ -12,6 +12,8 @@ final class Uses {
     private static final String QUERY = "SELECT uses FROM holdfast_guards WHERE name = ?";
     /** The bits of the column that each guard and each lock raises by 1. */
     private static final long COUNT = (1 << 24) - 1;
+    /** Readers set this bit, and only the first of them counts. */
+    static final long HAS_HAD_READERS = 1 << 25;
 
     private final Database database;
     private final Map<String, Long> byDigest = new HashMap<>();
@@ -31,9 +33,11 @@ final class Uses {
     boolean haveGainedOnly(List<String> writes) {
         Map<String, Long> expected = new HashMap<>(byDigest);
         writes.forEach(digest -> expected.merge(digest, 1L, Long::sum));
-        return expected.entrySet().stream()
-                .allMatch(
-                        each -> ((read(QUERY + " LOCK IN SHARE MODE", each.getKey()) - each.getValue()) & COUNT) == 0);
+        return expected.entrySet().stream().allMatch(each -> {
+            long uses = read(QUERY + " LOCK IN SHARE MODE", each.getKey());
+            boolean mayMissReader = (uses & HAS_HAD_READERS) != 0 && writes.contains(each.getKey());
+            return !mayMissReader && ((uses - each.getValue()) & COUNT) == 0;
+        });
     }
 
     /** Tells whether the transaction's present snapshot shows the same count. */

@@ -196,7 +196,9 @@ public final class Attempt<T> {
             if (lockIn != null) writes.addAll(lockIn.digests);
             Reload ahead = locks.needsConfirmation() ? Reload.NONE : reload;
             LongSupplier left = lockIn == null ? terms::databaseWait : lockIn::left;
-            mustRun = new ReloadAhead(transaction.connection(), ahead).around(writes, left, () -> lockAndGuard(stamps));
+            List<String> shared = lockIn == null ? List.of() : lockIn.shared;
+            mustRun = new ReloadAhead(transaction.connection(), ahead, shared)
+                    .around(writes, left, () -> lockAndGuard(stamps));
             return storedResult;
         } finally {
             if (!mustRun) cancel();

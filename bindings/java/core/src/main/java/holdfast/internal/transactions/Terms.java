@@ -65,6 +65,7 @@ public final class Terms {
                     Options.UNGUARDED,
                     Options.REFRESH,
                     Options.LOCK_ONLY -> {}
+            case Options.SHARED_NAMES -> require(options.containsKey(Options.LOCK_IN), "only lockIn has shared names");
             case Options.REQUEST, "keep", "every" -> require(mark != null, option + " needs a key; call once()");
             case "zone", "offset", "period", "tries" -> require(isPeriodic(), option + " needs the option every");
             default -> {
@@ -132,7 +133,7 @@ public final class Terms {
         if (own == null && refusedLocks.isEmpty()) return null;
         Set<String> all = new LinkedHashSet<>(own == null ? List.of() : List.of(own));
         all.addAll(refusedLocks);
-        return new LockIn(all, databaseWait(), null, tally, refresh());
+        return new LockIn(all, Options.sharedNamesOf(options), databaseWait(), null, tally, refresh());
     }
 
     /**
@@ -180,7 +181,7 @@ public final class Terms {
     Map<String, Object> ofJob() {
         Map<String, Object> request = withRestOfWait();
         if (mark.keep() > Mark.STORE_KEEP_MAX) request.put("keep", Mark.STORE_KEEP_MAX);
-        request.keySet().removeAll(Set.of("retries", Options.LOCK_IN, Options.REFRESH));
+        request.keySet().removeAll(Set.of("retries", Options.LOCK_IN, Options.SHARED_NAMES, Options.REFRESH));
         return request;
     }
 

@@ -2,6 +2,8 @@
 package holdfast.internal.values;
 
 import java.time.Duration;
+import java.util.Arrays;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
@@ -25,6 +27,9 @@ public final class Options {
     /** The member with the names of the transaction locks that a call of {@code Transactions} takes first. */
     public static final String LOCK_IN = "lockIn";
 
+    /** The member with the names that a transaction lock shares. The agent refuses it. */
+    public static final String SHARED_NAMES = "sharedNames";
+
     /** The member with which a call of {@code Transactions} that has no key sends no guard. */
     public static final String UNGUARDED = "unguarded";
 
@@ -43,6 +48,10 @@ public final class Options {
 
     public static boolean isLockOnly(Map<String, Object> options) {
         return options.containsKey(LOCK_ONLY);
+    }
+
+    public static List<String> sharedNamesOf(Map<String, Object> options) {
+        return options.get(SHARED_NAMES) instanceof String[] names ? Arrays.asList(names) : List.of();
     }
 
     /** Rounds up, because 0 stands for the default. */

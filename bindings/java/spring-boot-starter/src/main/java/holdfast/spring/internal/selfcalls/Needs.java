@@ -8,6 +8,7 @@ import java.lang.reflect.Method;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.springframework.core.annotation.AnnotatedElementUtils;
 import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.interceptor.TransactionAttribute;
@@ -23,6 +24,9 @@ final class Needs {
     static final String TRANSACTION = "@Transactional:";
     /** Stands for the transaction of a template, whose manager and rules the code does not show. */
     static final String ANY_TRANSACTION = TRANSACTION + "*";
+
+    /** An exclusive lock gives this too. */
+    private static final String SHARED_LOCK = TRANSACTION_LOCK + "shared:";
 
     private static final String GUARD = LOCK + "guarded";
     private static final String CHECKED_ROLLBACK = TRANSACTION + "rollbackFor";
@@ -48,6 +52,9 @@ final class Needs {
         if (locked != null && !locked.lockOnly()) given.add(GUARD);
         TransactionLock lock = AnnotatedElementUtils.findMergedAnnotation(method, TransactionLock.class);
         if (lock != null) List.of(lock.key()).forEach(key -> given.add(TRANSACTION_LOCK + key));
+        if (lock != null) {
+            Stream.of(lock.key(), lock.shared()).flatMap(Stream::of).forEach(key -> given.add(SHARED_LOCK + key));
+        }
         if (once != null) addMark(given, once, transaction == null ? "store" : managerOf(transaction));
         if (locked != null) addRefresh(given, locked.refresh());
         if (lock != null) addRefresh(given, lock.refresh());
