@@ -78,6 +78,14 @@ def transaction_lock_peer(task: Task, language: str, store: str) -> Peer:
     return "advisory locks", Task("sql", yields=yields, sql=sql, rows=task.rows)
 
 
+def shared_lock_peer(task: Task, language: str, store: str) -> Peer | None:
+    if store == "mysql":  # it has no shared advisory lock
+        return None
+    lock, _ = advisory_sql(store, task.size, "_shared")
+    sql = f"BEGIN;{lock.replace('_lock', '_xact_lock')};{task.sql};COMMIT"
+    return "advisory locks", Task("sql", yields=task.size, sql=sql, rows=task.rows)
+
+
 def unprotected(task: Task, language: str, store: str) -> Peer:
     return "no protection", task._replace(sql=task.sql.replace("protected_account", "account"))
 
@@ -121,6 +129,7 @@ FEATURES = [
         Feature(f"transaction lock of {n}", update("lock-in", n), transaction_lock_peer, LIBRARIES, DATABASES)
         for n in (1, 20, 200)
     ),
+    Feature("shared transaction lock", update("share-in", 1), shared_lock_peer, LIBRARIES, DATABASES),
     *(Feature(f"guard of {n}", update("guard", n), languages=LIBRARIES) for n in (1, 10)),
     *(
         Feature(f"key, {result}", update("key", size, NEW), languages=LIBRARIES, stores=DATABASES)

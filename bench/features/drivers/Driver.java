@@ -72,6 +72,7 @@ public class Driver {
             case "once" -> once(call, Option.keep(Duration.ofHours(1)));
             case "period" -> once(call, Option.every("0 3 * * *"), Option.zone(ZoneId.of("UTC")));
             case "lock-in" -> lockIn(call);
+            case "share-in" -> shareIn(call);
             case "guard" -> transactions.run(call.names(), tx -> 1 + execute(tx.connection(), call.sql));
             case "key" -> key(call);
             case "holders" -> store.holders(name).size();
@@ -169,6 +170,13 @@ public class Driver {
 
     static long lockIn(Call call) throws Exception {
         Jdbc.lockIn(manual, call.names(), () -> execute(manual, call.sql));
+        manual.commit();
+        return 1;
+    }
+
+    static long shareIn(Call call) throws Exception {
+        Option shared = Option.shared(call.names().toArray(String[]::new));
+        Jdbc.lockIn(manual, List.of(), () -> execute(manual, call.sql), shared);
         manual.commit();
         return 1;
     }

@@ -221,6 +221,17 @@ static long lock_in(const call *c)
     return 1;
 }
 
+static long share_in(const call *c)
+{
+    execute("BEGIN");
+    must(hf_lock_in(
+        db, NULL, 0, WAIT_MS,
+        HF_LOCK_IN_OPTIONS(.work = update, .arg = c->sql, .shared = names_of(c), .shared_count = (size_t)c->size),
+        &error));
+    execute("COMMIT");
+    return 1;
+}
+
 static long guard(const call *c)
 {
     must(hf_transact(client, names_of(c), (size_t)c->size, WAIT_MS, db, update, c->sql, NULL, NULL, &error));
@@ -332,6 +343,7 @@ static operation *operation_of(const char *name)
                {"period", period},
                {"sql", sql},
                {"lock-in", lock_in},
+               {"share-in", share_in},
                {"guard", guard},
                {"key", key},
                {"fill", fill},

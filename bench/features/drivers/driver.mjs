@@ -56,6 +56,13 @@ const operations = {
     return 1;
   },
 
+  async 'share-in'(call) {
+    await db.query('BEGIN');
+    await lockIn(db, [], () => db.query(call.sql), { shared: names(call) });
+    await db.query('COMMIT');
+    return 1;
+  },
+
   async 'peer-mutex'({ name, work }) {
     const lock = await redlock.lock(name, 30_000);
     const result = await work();

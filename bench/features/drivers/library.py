@@ -98,6 +98,12 @@ class Operations:
         self.db.commit()
         return 1
 
+    def share_in(self, call: Call) -> int:
+        with holdfast.lock_in(self.db, shared=names(call)):
+            execute(self.db, call.sql)
+        self.db.commit()
+        return 1
+
     def guard(self, call: Call) -> int:
         locks = [self.store.lock(name) for name in names(call)]
         with (self.store.all(*locks) if call.size > 1 else locks[0]).transaction(self.db):

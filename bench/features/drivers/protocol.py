@@ -17,6 +17,7 @@ run, unless the list says otherwise. Several locks have the names NAME:0, NAME:1
     set, reenter            take SIZE locks at once, or take a mutex SIZE more times
     once, period            do work once, with a result of SIZE bytes, which is checked, or once a day
     lock-in, guard          commit SQL under SIZE transaction locks, or under SIZE locks of the store with their guard
+    share-in                commit SQL under SIZE shared transaction locks
     key                     commit SQL under an idempotency key, with a result of SIZE bytes
     holders, list-locks, list-marks, list-jobs, top, metrics
                             yield the number of entries or held locks

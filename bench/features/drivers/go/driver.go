@@ -80,6 +80,10 @@ func (c call) perform() int64 {
 		tx := must(pool.Begin())
 		check(holdfast.LockIn(ctx, adapt(tx), c.names(), func() error { return c.update(ctx, tx) }))
 		check(tx.Commit())
+	case "share-in":
+		tx := must(pool.Begin())
+		check(holdfast.LockIn(ctx, adapt(tx), nil, func() error { return c.update(ctx, tx) }, holdfast.Shared(c.names()...)))
+		check(tx.Commit())
 	case "guard":
 		check(holdfast.Transact(ctx, store, db, c.names(), c.update))
 	case "key":
