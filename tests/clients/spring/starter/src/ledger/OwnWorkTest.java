@@ -7,12 +7,15 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 
 import holdfast.HoldfastException;
+import holdfast.Option;
 import java.util.List;
 import java.util.concurrent.CancellationException;
 import ledger.Model.Customer;
+import ledger.Model.Item;
 import ledger.Model.Purchase;
 import ledger.Model.Wallet;
 import ledger.Rarities.Coupon;
+import org.hibernate.Session;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -184,5 +187,49 @@ class OwnWorkTest extends Scenes {
                 }))
                 .isInstanceOf(HoldfastException.Retry.class)
                 .hasMessageContainingAll("changed before the lock", "lockOnly");
+    }
+
+    private <T> T findAndMakeReadOnly(Class<T> type) {
+        T entity = entities.find(type, id);
+        entities.unwrap(Session.class).setReadOnly(entity, true);
+        return entity;
+    }
+
+    @ParameterizedTest
+    @ValueSource(classes = {Wallet.class, Purchase.class})
+    void aChangeAfterSetReadOnlyIsNotDiscarded(Class<? extends Item> type) {
+        assertThatThrownBy(() -> ledger.inTransaction(() -> {
+                    Item item = findAndMakeReadOnly(type);
+                    assertDoesNotThrow(() -> lock());
+                    item.add(77);
+                    lock("another:" + id, Option.refresh(type));
+                }))
+                .hasMessageContainingAll("made read-only", "org.hibernate.readOnly", "lockOnly");
+    }
+
+    @Test
+    void norIsItDiscardedAfterAnInnerTransaction() {
+        assertThatThrownBy(() -> ledger.inTransaction(() -> {
+                    findAndMakeReadOnly(Purchase.class).add(77);
+                    inNewTransaction(() -> entities.find(Purchase.class, id).add(10));
+                    lock();
+                }))
+                .hasMessageContaining("made read-only");
+    }
+
+    @Test
+    void anEntityWithTheReadOnlyHintFollowsEachRivalAndThenKeepsItsChange() {
+        ledger.inTransaction(() -> {
+            Wallet wallet = entities.createQuery("FROM Wallet WHERE id = " + id, Wallet.class)
+                    .setHint("org.hibernate.readOnly", true)
+                    .getSingleResult();
+            for (int round = 1; round <= 2; round++) {
+                rival("UPDATE wallet SET amount = amount + 100 WHERE id = #");
+                lock(round + ":" + id);
+            }
+            wallet.add(77);
+            lock();
+            assertEquals(278, wallet.amount);
+        });
     }
 }

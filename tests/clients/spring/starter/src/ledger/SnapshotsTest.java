@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: MIT
 package ledger;
 
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import holdfast.HoldfastException;
+import holdfast.Option;
 import jakarta.persistence.Entity;
 import jakarta.persistence.Id;
 import jakarta.persistence.LockModeType;
@@ -24,6 +26,7 @@ import ledger.Model.Cart;
 import ledger.Model.Customer;
 import ledger.Model.Deposit;
 import ledger.Model.Item;
+import ledger.Model.Part;
 import ledger.Model.Purchase;
 import ledger.Model.Wallet;
 import ledger.Rarities.Tariff;
@@ -104,6 +107,25 @@ class SnapshotsTest extends Scenes {
         assertEquals(1003, ledger.amount(table, id));
     }
 
+    private Wallet lockNatively(String amount) {
+        String sql = "SELECT id, " + amount + " AS amount FROM wallet WHERE id = " + id + " FOR UPDATE";
+        return (Wallet) entities.createNativeQuery(sql, Wallet.class).getSingleResult();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"false, 0", "true, 0", "true, 1"})
+    void norDoesItGiveThemToAnEntityThatANativeQueryHasLocked(boolean isNamed, int unsaved) {
+        ledger.inTransaction(() -> {
+            readPaid();
+            rival("UPDATE wallet SET amount = 1001 WHERE id = #");
+            Wallet wallet = lockNatively("amount");
+            wallet.add(unsaved);
+            lock(isNamed ? new Option[] {Option.refresh(Wallet.class)} : new Option[0]);
+            wallet.add(1);
+        });
+        assertEquals(1002 + unsaved, ledger.amount("wallet", id));
+    }
+
     @Test
     void norDoesItGiveThemToACollectionThatWasFetchedWithALock() {
         ledger.inView(() -> {
@@ -119,6 +141,64 @@ class SnapshotsTest extends Scenes {
             });
             rival("INSERT INTO part (wallet, amount) VALUES (#, 5)");
             under("LOCKER", () -> assertEquals(4, entities.find(Wallet.class, id).parts.size()));
+        });
+    }
+
+    /** Hibernate 6 leaves the part alone. Hibernate 7 reloads it with its wallet, and then the lock must fail. */
+    @Test
+    void norDoesACascadeGiveThemToALockedEntity() {
+        String first = "SELECT MIN(id) FROM part WHERE wallet = " + id;
+        long partId = ledger.rival.queryForObject(first, Long.class);
+        try {
+            ledger.inView(() -> {
+                entities.find(Wallet.class, id);
+                rival("UPDATE wallet SET amount = 5 WHERE id = #");
+                ledger.inTransaction(() -> {
+                    readPaid();
+                    rival("UPDATE part SET amount = 1001 WHERE id = " + partId);
+                    Part part = entities.find(Part.class, partId, LockModeType.PESSIMISTIC_WRITE);
+                    lock();
+                    assertEquals(1001, part.amount);
+                });
+            });
+        } catch (HoldfastException e) {
+            assertThat(e).hasMessageContainingAll("Part " + partId, "snapshot");
+        }
+    }
+
+    @Test
+    void aLockFailsIfNeitherTheEntityNorTheSnapshotHasTheLatestValues() {
+        assertThatThrownBy(() -> ledger.inTransaction(() -> {
+                    readPaid();
+                    rival("UPDATE wallet SET amount = 1001 WHERE id = #");
+                    lockNatively("amount * 100");
+                    lock(Option.refresh(Wallet.class));
+                }))
+                .hasMessageContainingAll("Wallet " + id, "snapshot", "lockOnly");
+    }
+
+    @Test
+    void anEntityOfANativeQueryGetsTheProgramsOwnLaterWrite() {
+        ledger.inTransaction(() -> {
+            readPaid();
+            rival("UPDATE wallet SET amount = 1001 WHERE id = #");
+            Wallet wallet = lockNatively("amount");
+            ledger.jdbc.update("UPDATE wallet SET amount = amount + 1 WHERE id = ?", id);
+            lock(Option.refresh(Wallet.class));
+            assertEquals(1002, wallet.amount);
+        });
+    }
+
+    @Test
+    void aNativeQueryOfAnEarlierTransactionCausesNoLockOnItsRow() {
+        ledger.inView(() -> {
+            Wallet wallet = ledger.transaction.execute(status -> lockNatively("amount"));
+            rival("UPDATE wallet SET amount = 1001 WHERE id = #");
+            ledger.inTransaction(() -> {
+                lock(Option.refresh(Wallet.class));
+                assertEquals(1001, wallet.amount);
+                rival("SELECT 1 FROM wallet WHERE id = # FOR UPDATE NOWAIT");
+            });
         });
     }
 

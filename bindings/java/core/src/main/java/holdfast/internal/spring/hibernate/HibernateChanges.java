@@ -2,6 +2,7 @@
 package holdfast.internal.spring.hibernate;
 
 import holdfast.internal.spring.hibernate.HibernateEntity.Plural;
+import holdfast.internal.spring.hibernate.HibernateSnapshot.Latest;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
@@ -90,7 +91,7 @@ final class HibernateChanges {
             int[] own = each.dirtyAttributes();
             if (own.length == 0) continue;
             boolean canWait = Arrays.stream(own).allMatch(i -> canWait(each, i));
-            if (each.hasRival() && !each.matchesLockedRow()) {
+            if (each.hasRival() && new HibernateSnapshot(session).findLatest(each) != Latest.ENTITY) {
                 if (!canWait || each.hasRivalIn(own)) throw versions.refuseChange(each);
                 stale = each;
             }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: MIT
 package holdfast.internal.spring.hibernate;
 
-import holdfast.internal.jdbc.Database;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -108,22 +107,6 @@ final class HibernateEntity {
         return PESSIMISTIC.contains(entry().getLockMode());
     }
 
-    /**
-     * On MySQL, a locking read gives newer values than the transaction's snapshot, from which a reload would take its
-     * own. Tells whether the program has locked the row, and the entity has its latest values.
-     */
-    boolean matchesLockedRow() {
-        if (!isLockedByProgram() || !HibernateCopies.canRead(this)) return false;
-        if (!session.doReturningWork(Database::productOf).matches("MySQL|MariaDB")) return false;
-        try (HibernateCopies copies = new HibernateCopies(session)) {
-            copies.readLocked(this);
-            HibernateEntity copy = copies.of(this);
-            return copy != null
-                    && !new HibernateValues(session)
-                            .areKnownToDiffer(persister.getPropertyTypes(), savedValues(), copy.savedValues());
-        }
-    }
-
     boolean isReadOnly() {
         return entry().getLoadedState() == null;
     }
@@ -147,6 +130,13 @@ final class HibernateEntity {
     boolean isChangedButReadOnly() {
         return isReadOnly()
                 && new HibernateValues(session).areKnownToDiffer(persister.getPropertyTypes(), savedValues(), values());
+    }
+
+    /** Hibernate drops its copy of the values when the program makes a loaded entity read-only. */
+    boolean hasLostSavedValues() {
+        return isReadOnly()
+                && persister.isMutable()
+                && HibernateInternals.historyOf(session).readOnlyStateOf(this) == null;
     }
 
     /** Returns the indexes of the attributes that Hibernate would save. */
@@ -246,6 +236,7 @@ final class HibernateEntity {
     /** Reads the entity again, unless the context has it. Cascades also leave out the entities of the context. */
     void reload(RefreshContext handled) {
         ((EventSource) session).refresh(persister.getEntityName(), object, handled);
+        if (isManaged() && isReadOnly()) HibernateInternals.historyOf(session).noteReadOnly(entry(), object);
     }
 
     @Override

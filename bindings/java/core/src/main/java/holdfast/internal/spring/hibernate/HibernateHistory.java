@@ -13,7 +13,6 @@ import org.hibernate.ConnectionReleaseMode;
 import org.hibernate.LockMode;
 import org.hibernate.SessionEventListener;
 import org.hibernate.collection.spi.PersistentCollection;
-import org.hibernate.engine.spi.CollectionEntry;
 import org.hibernate.engine.spi.EntityEntry;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.event.spi.FlushEntityEvent;
@@ -39,8 +38,11 @@ final class HibernateHistory {
     /** For each entity with a {@link HibernateNewVersion}, the objects that it got for the rivals' attributes. */
     private final Map<EntityEntry, Map<Integer, Object>> valuesOfRivals = new WeakHashMap<>();
 
-    /** The collections that the present transaction has loaded with FOR UPDATE. Null before the session's first. */
-    private Set<CollectionEntry> ofLockingReads;
+    /**
+     * The entries of the collections that the present transaction has loaded with FOR UPDATE, and of the entities from
+     * its native queries. Null before the session's first.
+     */
+    private Set<Object> ofLockingReads;
 
     private Connection connection;
     private Object choice;
@@ -102,11 +104,15 @@ final class HibernateHistory {
     }
 
     void noteLockingRead(SessionImplementor session, PersistentCollection<?> collection) {
+        noteUntilEnd(session, session.getPersistenceContextInternal().getCollectionEntry(collection));
+    }
+
+    private void noteUntilEnd(SessionImplementor session, Object entry) {
         if (ofLockingReads == null) {
             ofLockingReads = Collections.newSetFromMap(new WeakHashMap<>());
             session.addEventListeners(new AtEnd(ofLockingReads::clear));
         }
-        ofLockingReads.add(session.getPersistenceContextInternal().getCollectionEntry(collection));
+        ofLockingReads.add(entry);
     }
 
     private record AtEnd(Runnable action) implements SessionEventListener {
@@ -123,8 +129,9 @@ final class HibernateHistory {
                         session.getPersistenceContextInternal().getCollectionEntry(collection));
     }
 
-    void noteNativeQuery(EntityEntry entry) {
+    void noteNativeQuery(SessionImplementor session, EntityEntry entry) {
         ofNativeQueries.add(entry);
+        if (session.isTransactionInProgress()) noteUntilEnd(session, entry);
     }
 
     void noteFlush(FlushEntityEvent event) {
@@ -136,6 +143,10 @@ final class HibernateHistory {
 
     boolean isOfNativeQuery(HibernateEntity entity) {
         return ofNativeQueries.contains(entity.entry());
+    }
+
+    boolean isOfNativeQueryInTransaction(HibernateEntity entity) {
+        return ofLockingReads != null && ofLockingReads.contains(entity.entry());
     }
 
     boolean isOfOtherDatabase(HibernateEntity entity) {

@@ -169,7 +169,7 @@ final class HibernateInternals {
         EntityEntry entry =
                 loads == null ? null : session.getPersistenceContextInternal().getEntry(event.getEntity());
         if (entry == null) return;
-        if (Boolean.TRUE.equals(loads.areNative.peek())) loads.history.noteNativeQuery(entry);
+        if (Boolean.TRUE.equals(loads.areNative.peek())) loads.history.noteNativeQuery(session, entry);
         if (entry.getLoadedState() == null) loads.attempt(() -> loads.history.noteReadOnly(entry, event.getEntity()));
     }
 

@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.hibernate.collection.spi.PersistentCollection;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.type.Type;
@@ -39,6 +40,7 @@ final class HibernateRefresh {
     private final HibernateFilters filters;
     private final HibernateHistory history;
     private final HibernateOwnWork ownWork;
+    private final HibernateSnapshot snapshot;
     private final Map<HibernateEntity, HibernateStaleEntity> stale = new LinkedHashMap<>();
     private final List<HibernateNewVersion> newVersions = new ArrayList<>();
     private final List<HibernateEntity> deleted = new ArrayList<>();
@@ -60,6 +62,7 @@ final class HibernateRefresh {
         filters = new HibernateFilters(session);
         history = HibernateInternals.historyOf(session);
         ownWork = new HibernateOwnWork(session);
+        snapshot = new HibernateSnapshot(session);
     }
 
     /** Returns false if unsaved changes have kept it from reloading all that is stale. */
@@ -104,6 +107,7 @@ final class HibernateRefresh {
         // Hibernate 7 also reloads what a cascade reaches.
         Runnable checkVersions = versions.watchEntities(ofOwnWork);
         Runnable checkReadOnly = changes.watchReadOnly(stale.keySet(), versions);
+        Runnable checkLocked = snapshot.watchCascades();
         HibernateHeldValues held = new HibernateHeldValues(session, atCommit);
         HibernateStaleEntity.reload(List.copyOf(stale.values()), versions, atCommit);
         held.restore();
@@ -113,6 +117,7 @@ final class HibernateRefresh {
         }
         checkVersions.run();
         checkReadOnly.run();
+        checkLocked.run();
         changedAgain.forEach(this::refuse);
     }
 
@@ -129,7 +134,7 @@ final class HibernateRefresh {
             copies.read(entities);
             for (HibernateEntity each : entities) {
                 HibernateEntity copy = copies.of(each);
-                if (isAheadOfSnapshot(each, copy) || !compareRow(each, copy)) continue;
+                if (!mayFollowSnapshot(each, copy) || !compareRow(each, copy)) continue;
                 each.collections().forEach(HibernateRefresh::forgetSize);
                 if (comparesElements) compareCollections(each, copy);
             }
@@ -139,8 +144,13 @@ final class HibernateRefresh {
         stale.values().removeIf(each -> each.hasStaleCollections() && !mayReloadCollections(each.entity()));
     }
 
-    private boolean isAheadOfSnapshot(HibernateEntity entity, HibernateEntity copy) {
-        return entity.isLockedByProgram() && (copy == null || !isSame(entity, copy)) && entity.matchesLockedRow();
+    private boolean mayFollowSnapshot(HibernateEntity entity, HibernateEntity copy) {
+        if (!snapshot.mayBeAhead(entity) || (copy != null && isSame(entity, copy))) return true;
+        return switch (snapshot.findLatest(entity)) {
+            case SNAPSHOT -> true;
+            case ENTITY -> false;
+            case UNKNOWN -> refuse(() -> HibernateVersions.refuseSnapshot(entity));
+        };
     }
 
     /** Where there is a snapshot, a locking read has also locked the gaps, so its collection has not changed since. */
@@ -171,6 +181,7 @@ final class HibernateRefresh {
         if (copy != null && isSame(entity, copy) && !entity.hasOldVersion()) return true;
         if (copy == null ? entity.hasRival() : new HibernateRivals(values, entity).haveChanged(copy.savedValues())) {
             if (versions.protectsByValues(entity)) return refuse(entity);
+            if (entity.hasLostSavedValues()) return refuse(() -> HibernateVersions.refuseReadOnly(entity));
             changed.add(entity.object);
         }
         staleOf(entity);
@@ -199,6 +210,7 @@ final class HibernateRefresh {
         HibernateNewVersion next = HibernateNewVersion.of(session, entity, copy);
         if (next == null || ownWork.isOfInnerTransaction(entity, copy)) {
             if (!ownWork.explains(entity, copy)) return refuse(entity);
+            if (entity.hasLostSavedValues()) throw HibernateVersions.refuseReadOnly(entity);
             ofOwnWork.add(entity.object);
             if (!entity.isReadOnly()) next = HibernateNewVersion.ofOwnWork(session, entity, copy);
         }
@@ -244,13 +256,16 @@ final class HibernateRefresh {
     }
 
     private boolean refuse(HibernateEntity entity) {
-        if (occasion != Occasion.AFTER_OWN_COMMIT) throw versions.refuse(entity);
+        return refuse(() -> versions.refuse(entity));
+    }
+
+    private boolean refuse(Supplier<RuntimeException> error) {
+        if (occasion != Occasion.AFTER_OWN_COMMIT) throw error.get();
         return false;
     }
 
     private boolean refuseGuess(HibernateEntity entity) {
-        if (occasion == Occasion.AFTER_OWN_COMMIT) return false;
         String source = history.isOfOtherDatabase(entity) ? "from another database or schema" : "by a native query";
-        throw HibernateVersions.refuseGuess(entity, source);
+        return refuse(() -> HibernateVersions.refuseGuess(entity, source));
     }
 }

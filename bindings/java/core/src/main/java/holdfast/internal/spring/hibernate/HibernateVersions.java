@@ -74,6 +74,20 @@ record HibernateVersions(SessionImplementor session, Refresh refresh) {
         return HoldfastException.of("HF_ETRANSACTION", text);
     }
 
+    static RuntimeException refuseSnapshot(HibernateEntity entity) {
+        String text = entity + " was loaded before the lock by a locking or native query, and may be newer than the "
+                + "transaction's snapshot, from which a reload would read; take the lock before the transaction's "
+                + "first read, detach the entity, or give the call lockOnly without refresh";
+        return HoldfastException.of("HF_ETRANSACTION", text);
+    }
+
+    static RuntimeException refuseReadOnly(HibernateEntity entity) {
+        String text = entity + " was made read-only after its load and differs from its row, so a reload might discard "
+                + "your own change; load it with the hint org.hibernate.readOnly, call setReadOnly after the lock, "
+                + "detach the entity, or give the call lockOnly without refresh";
+        return HoldfastException.of("HF_ETRANSACTION", text);
+    }
+
     /** For the failure of a lock's own flush, which Spring does not translate. */
     static RuntimeException refuse(OptimisticLockException cause) {
         return new ObjectOptimisticLockingFailureException(cause.getMessage(), cause);
