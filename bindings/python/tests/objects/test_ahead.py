@@ -8,7 +8,7 @@ import pytest
 from django.db import models
 from django.db.transaction import atomic
 from shop_models import Line, Wallet, address, shop_in
-from sqlalchemy import create_engine, event, text
+from sqlalchemy import create_engine, event, select, text
 from sqlalchemy.orm import Session, joinedload
 
 import holdfast
@@ -245,15 +245,18 @@ def test_an_object_from_a_transaction_before_the_hooks_is_not_refreshed_by_a_gue
             holdfast.lock_in(bank.db, name, refresh=[account])
 
 
+LOCKING_READ = "SELECT * FROM shop_wallet WHERE id = :pk LOCK IN SHARE MODE"
 FOR_UPDATE = {
     "a query": lambda db, pk: db.get(Wallet, pk, with_for_update=True, options=[joinedload(Wallet.lines)]),
     "a refresh": lambda db, pk: (wallet := db.get(Wallet, pk), db.refresh(wallet, with_for_update=True))[0],
+    "a suffix": lambda db, pk: db.scalars(select(Wallet).filter_by(id=pk).suffix_with("FOR UPDATE")).one(),
+    "plain SQL": lambda db, pk: db.query(Wallet).from_statement(text(LOCKING_READ)).params(pk=pk).one(),
 }
 
 
 @only("pymysql-plain")
 @pytest.mark.parametrize("call", ["lock_in", "join"])
-@pytest.mark.parametrize(("load", "pk"), [("a query", 1), ("a query", 4), ("a refresh", 1)])
+@pytest.mark.parametrize(("load", "pk"), [*((load, 1) for load in FOR_UPDATE), ("a query", 4), ("plain SQL", 4)])
 def test_an_object_from_a_locking_read_does_not_get_the_older_values_of_the_snapshot(bank, db, name, call, load, pk):
     if bank.outside("SELECT version() LIKE '%MariaDB%'"):
         db.execute(text("SET innodb_snapshot_isolation = OFF"))

@@ -6,7 +6,7 @@ from contextlib import nullcontext
 
 import pytest
 from shop_models import Order, Wallet, shop_in
-from sqlalchemy import func, lambda_stmt, select, text
+from sqlalchemy import func, lambda_stmt, select, text, update
 from sqlalchemy.orm import Session, aliased
 
 import holdfast
@@ -105,6 +105,8 @@ AGAIN = {
     "a query": lambda db, *_: db.scalars(PAID).all(),
     "a column": lambda db, *_: db.scalar(select(Order.state)),
     "a count": lambda db, *_: db.scalar(select(func.count()).select_from(Order)),
+    "plain SQL": lambda db, *_: db.scalar(text("select state from shop_order where id = 1")),
+    "its connection": lambda db, *_: db.connection().scalar(select(Order.state)),
     "a lock that names it": lambda db, order, name: holdfast.lock_in(db, name, refresh=[order]),
 }
 
@@ -120,6 +122,64 @@ def test_a_second_check_under_the_lock_passes(bank, db, name, again):
     AGAIN[again](db, order, name)
     db.commit()
     assert bank.outside("SELECT balance FROM shop_wallet WHERE id = 1") == 130
+
+
+@each_server
+@pytest.mark.parametrize("end", ["commit", "rollback", "a savepoint", "a refresh"])
+def test_a_read_ends_when_its_transaction_expires_the_object(bank, db, name, end):
+    db.expire_on_commit, order = True, read(db)
+    if end == "a savepoint":
+        savepoint = db.begin_nested()
+        order.state = "sent"
+        savepoint.rollback()
+    else:
+        db.refresh(order) if end == "a refresh" else getattr(db, end)()
+    key = f"{name}:{order.id}"
+    bank.outside(REFUND)
+    holdfast.lock_in(db, key)
+    with refused(end not in ("commit", "rollback")):
+        db.commit()
+
+
+OWN_WRITES = {
+    "by key": lambda db: db.execute(update(Order), [{"id": 1, "state": "refunded", "version": 1}]),
+    "a table": lambda db: db.execute(Order.__table__.update().values(state="refunded", version=2)),
+    "plain SQL": lambda db: db.execute(text(REFUND)),
+    "its connection": lambda db: db.connection().exec_driver_sql(REFUND.lower()),
+    "an earlier transaction": lambda db: (db.execute(text(REFUND)), db.commit()),
+}
+
+
+@each_server
+@pytest.mark.parametrize("write", OWN_WRITES)
+def test_a_version_from_the_sessions_own_sql_is_no_rivals(bank, db, name, write):
+    order = read(db)
+    assert order.version == 1
+    OWN_WRITES[write](db)
+    holdfast.lock_in(db, name)
+    db.commit()
+    assert order.state == "refunded"
+    bank.outside("UPDATE shop_order SET state = 'paid', version = 3")
+    holdfast.lock_in(db, name)
+    with refused():
+        db.commit()
+
+
+@each_server
+def test_other_writes_of_the_session_do_not_hide_a_rival(bank, db, name):
+    db.execute(text("UPDATE shop_order SET state = 'paid'"))
+    db.commit()
+    order = read(db)
+    db.add(other := Order(id=2, state="new"))
+    db.flush()
+    other.state = "paid"
+    db.execute(text("UPDATE shop_wallet SET balance = (SELECT count(*) FROM shop_order)"))
+    db.commit()
+    bank.outside(f"{REFUND} WHERE id = {order.id}")
+    holdfast.lock_in(db, name)
+    db.scalar(text("SELECT 1 AS shop_order FROM shop_wallet"))
+    with refused():
+        db.commit()
 
 
 @each_server

@@ -455,6 +455,7 @@ class SQLAlchemyConnection(Database):
         return history.repeats_reads(self._connection()) and bool(_wait_for(self.driver().is_idle(may_ask=True)))
 
     def load_ahead(self, objects: Sequence[object]) -> bool:
+        history.of(self._connection()).may_have_locking_read = False  # the server has no transaction yet
         try:
             self.refresh(objects)
         except OutdatedObject:

@@ -4,22 +4,24 @@
 MySQL does not tell an ordinary account whether its transaction has written or locked, so the statements are watched.
 """
 
+import re
 import sys
 from types import FrameType
 from typing import Any, cast
 
-from ..sql.statements import is_query, only_reads
+from ..sql.statements import is_query, may_block, only_reads
 from . import bypass
 
 _ATTRIBUTE = "_holdfast_history"
 _CONNECTIONS = "sqlalchemy.engine.base"
+_PLAIN_WRITES = re.compile(r"\s*(?:INSERT|UPDATE|DELETE|REPLACE)\b", re.I)
 SET_UP = "call holdfast.setup_sqlalchemy() once at the program's start, before its first query"
 
 
 class History:
     def __init__(self, is_implicit: bool, is_known: bool = True) -> None:
         self.is_implicit = is_implicit  # whether a statement has begun the transaction
-        self.has_snapshot = not is_known
+        self.has_snapshot = self.may_have_locking_read = not is_known
         self.has_only_read = self.has_only_read_since_savepoint = is_known
 
 
@@ -66,6 +68,8 @@ def note_statement(connection: Any, sql: str) -> None:
     history = of(connection)
     if not history.has_snapshot:
         history.has_snapshot = is_query(sql) if _is_mysql(connection) else not sql.startswith(("SAVEPOINT", "SET"))
+    if not history.may_have_locking_read and _is_mysql(connection):
+        history.may_have_locking_read = not _PLAIN_WRITES.match(sql) and may_block(sql)
     if sql.startswith("SAVEPOINT"):
         history.has_only_read, history.has_only_read_since_savepoint = False, True
     elif history.has_only_read_since_savepoint and not only_reads(sql) and sql != "BEGIN":  # as in a hook for SQLite
@@ -75,6 +79,11 @@ def note_statement(connection: Any, sql: str) -> None:
 def has_old_snapshot(connection: Any) -> bool:
     """Return whether a read would miss what was committed since an earlier one. SERIALIZABLE notices that by itself."""
     return of(connection).has_snapshot and repeats_reads(connection)
+
+
+def may_be_past_snapshot(connection: Any) -> bool:
+    """Return whether a read may have returned rows that are newer than the snapshot, which only MySQL allows."""
+    return _is_mysql(connection) and of(connection).may_have_locking_read and repeats_reads(connection)
 
 
 def repeats_reads(connection: Any) -> bool:

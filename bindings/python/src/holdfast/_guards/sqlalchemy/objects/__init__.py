@@ -7,7 +7,8 @@
     early_checks.py  fails the work that has checked such an object only before the lock
     filters.py       repeats the query of a relationship
     origins.py       remembers from which schema and bind an object was loaded
-    row_locks.py     remembers which objects were loaded with FOR UPDATE
+    own_sql.py       remembers which tables the session has changed past its objects
+    row_locks.py     remembers which objects may have been loaded with FOR UPDATE
     reloads.py       remembers a session's last reload, which may spare the next one
     replaced.py      refuses an edit of a value that a lock has replaced
     values.py        remembers the values that objects have loaded

@@ -42,8 +42,16 @@ def column_names(mapper: Any) -> list[str]:
 
 def find(session: Any, states: Sequence[Any]) -> Differences:
     """The application's hooks do not see these queries, so a row that they hide does not seem to be gone."""
+    found = _compare(session, states, is_locked=False)
+    locked = dict.fromkeys(state for state, new in found.items() if row_locks.has_row_lock(session, state, new))
+    return {state: new for state, new in found.items() if state not in locked} | _compare(
+        session, locked, is_locked=True
+    )
+
+
+def _compare(session: Any, states: Iterable[Any], is_locked: bool) -> Differences:
     found: Differences = {}
-    for is_locked, group in batches((row_locks.is_past_snapshot(session, state), state) for state in states):
+    for _, group in batches((None, state) for state in states):
         mapper, loaded = group[0].mapper, {name for state in group for name in (*state.dict, *values.copies(state))}
         key, names = filters.key_of(mapper), [name for name in column_names(mapper) if name in loaded]
         query = select(*key, *(getattr(mapper.class_, name) for name in names)).select_from(mapper)

@@ -2,7 +2,8 @@
 """Fails the commit of work that may rest on a check from before the lock, if the checked row has a new version.
 
 The program can have checked only the columns that it has read, or that its query has tested. Work that turns to another
-object of that class counts as repeating the check, as it does when it locks one object of a list.
+object of that class counts as repeating the check, as it does when it locks one object of a list. A new version that
+the session's own SQL may have caused fails no commit.
 """
 
 from collections.abc import Collection, Iterable, Iterator
@@ -11,11 +12,11 @@ from functools import lru_cache
 from typing import Any, NamedTuple
 from weakref import WeakKeyDictionary
 
-from sqlalchemy import event, inspect
+from sqlalchemy import inspect
 from sqlalchemy.orm import InstrumentedAttribute, attributes
 from sqlalchemy.sql import expression, visitors
 
-from . import outdated
+from . import outdated, own_sql
 
 _NOT_REPEATED = (
     "was read before the lock and has changed since, in a new version of its row, but the work has not read it again; "
@@ -49,7 +50,7 @@ class _Watched(InstrumentedAttribute):  # type: ignore[misc]
 
 
 def _note_read(state: Any, name: str) -> None:
-    if (seen := _seen(state)) is not None and name not in seen:
+    if (seen := seen_of(state)) is not None and name not in seen:
         state.holdfast_seen = _adding(seen, name)
     if _doubts:
         _settle(state.session, [state], name)
@@ -61,7 +62,7 @@ def _adding(seen: frozenset[str], name: str) -> frozenset[str]:
     return seen | {name}
 
 
-def _seen(state: Any) -> frozenset[str] | None:
+def seen_of(state: Any) -> frozenset[str] | None:
     """Return None if the program may know each value, as of an object that it has created or unpickled."""
     return getattr(state, "holdfast_seen", None)
 
@@ -86,6 +87,7 @@ def watch(mapper: Any) -> frozenset[str] | None:
 @lru_cache(maxsize=1024)
 def _watch(mapper: Any, _attribute_count: int) -> frozenset[str]:
     """A class that is defined later may add a backref."""
+    own_sql.watch(mapper)
     unseen, key = set(), [each.key for each in mapper.column_attrs if set(each.columns) & set(mapper.primary_key)]
     for name in set(mapper.attrs.keys()).difference(key, mapper.synonyms.keys()):
         if type(attribute := vars(mapper.class_).get(name)) is InstrumentedAttribute:
@@ -97,8 +99,16 @@ def _watch(mapper: Any, _attribute_count: int) -> frozenset[str]:
 
 def note_query(state: Any, seen: frozenset[str] | None) -> None:
     """A query has loaded the object again."""
-    if (earlier := _seen(state)) is not None:
+    if (earlier := seen_of(state)) is not None:
         state.holdfast_seen = None if seen is None else earlier | seen
+
+
+def note_expiry(state: Any) -> None:
+    """What the program has seen ends with its transaction, unless the object keeps its values."""
+    if (unseen := watch(state.mapper)) is None or (session := state.session) is None:
+        return
+    if not (session.is_active or session.in_nested_transaction()):
+        state.holdfast_seen = unseen
 
 
 # Checks that the work has yet to repeat
@@ -114,13 +124,11 @@ def reloading(session: Any, named: Iterable[Any]) -> Iterator[dict[Any, _Doubt]]
         if doubts:
             _doubts[session] = doubts
             _settle(session, named)
-            if not event.contains(session, "do_orm_execute", _note_statement):
-                event.listen(session, "do_orm_execute", _note_statement)
 
 
 def note_new_version(doubts: dict[Any, _Doubt], state: Any, columns: Collection[str]) -> None:
-    changed, seen = {*columns, *_built_from(state.mapper, columns)}, _seen(state)
-    if checked := changed if seen is None else changed & seen:
+    changed, seen = {*columns, *_built_from(state.mapper, columns)}, seen_of(state)
+    if (checked := changed if seen is None else changed & seen) and not own_sql.may_have_changed(state):
         doubts[state] = _Doubt(state.object, min(checked), changed)
 
 
@@ -145,10 +153,10 @@ def note_write(state: Any) -> None:
         _settle(state.session, [state])
 
 
-def _note_statement(execution: Any) -> None:
-    if doubts := _doubts.get(execution.session):
-        tables = {getattr(each, "table", each) for each in visitors.iterate(execution.statement)}
-        for state in [each for each in doubts if not tables.isdisjoint(each.mapper.tables)]:
+def note_statement(connection: Any, sql: str, _parameters: object) -> None:
+    for session in own_sql.sessions_of(connection) if _doubts else ():
+        doubts = _doubts.get(session, {})
+        for state in [each for each in doubts if own_sql.uses(sql, each.mapper)]:
             del doubts[state]
 
 

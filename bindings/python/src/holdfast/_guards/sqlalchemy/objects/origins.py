@@ -35,11 +35,16 @@ def of_connection(connection: Any) -> Origin:
 
 def of_query(context: Any) -> Origin:
     """The options of a call override those of its connection, and those override the statement's."""
-    transaction, bind = context.session.get_transaction(), context.bind_arguments.get("bind")
-    used = [each.get_execution_options() for each, *_ in transaction._connections.values()] if transaction else []
+    bind = context.bind_arguments.get("bind")
+    used = [each.get_execution_options() for each in connections_of(context.session)]
     own = context.query.get_execution_options()
     found = {_schemas_in({**own, **options, **context.execution_options}) for options in used or [{}]}
     return Origin(found.pop() if len(found) == 1 else None, bind and bind.engine)
+
+
+def connections_of(session: Any) -> list[Any]:
+    transaction = session.get_transaction()
+    return [each for each, *_ in transaction._connections.values()] if transaction else []
 
 
 def connection_of(session: Any, state: Any) -> Any:

@@ -11,7 +11,7 @@ from sqlalchemy.orm.attributes import set_committed_value
 
 from ...._errors import TransactionError
 from ...support.values import CONSTANTS, are_equal, copy_of
-from . import filters, outdated, reloads, replaced
+from . import early_checks, filters, outdated, reloads, replaced
 
 UNKNOWN = object()
 _COPIES = "_holdfast_copies"  # an attribute of an object's state
@@ -97,7 +97,7 @@ class _Saved:
         self._loaded = {name: state.attrs[name].history.non_added() for name in changed if name in self._values}
         self._contents = _copies_now(state, mutable_columns(mapper))
         self._copies, self._filters = copies(state), filters.noted(state)
-        self._problem = outdated.problem_of(state)
+        self._problem, self._seen = outdated.problem_of(state), early_checks.seen_of(state)
 
     def _is_edited(self, name: str) -> bool:
         return bool((content := self._contents.get(name)) and not are_equal(content(), self._values[name]))
@@ -113,6 +113,7 @@ class _Saved:
         setattr(state, _COPIES, {name: copy for name, copy in self._copies.items() if not self._is_edited(name)})
         filters.note_again(state, self._filters)
         outdated.mark(state, self._problem)
+        state.holdfast_seen = self._seen
 
     def change_again(self, state: Any) -> None:
         """Only an assignment lets a type such as MutableDict watch its value."""
