@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 """Django's saves under a lock must not undo a rival's change."""
 
+import copy
 import pickle
 import subprocess
 import sys
@@ -94,10 +95,14 @@ def locked(bank, name):
 
 
 def through_pickle(item):
-    """These models are in no installed application, so pickle cannot find their class."""
-    copy = model().__new__(model())
-    copy.__setstate__(pickle.loads(pickle.dumps(item.__reduce__()[2])))
-    return copy
+    return through(lambda state: pickle.loads(pickle.dumps(state)), item)
+
+
+def through(transfer, item):
+    """These models are in no installed application, so pickle and copy cannot find their class."""
+    new = model().__new__(model())
+    new.__setstate__(transfer(item.__reduce__()[2]))
+    return new
 
 
 def now():
@@ -157,10 +162,12 @@ def test_a_save_may_follow_the_add_of_a_related_manager(specials, locked):
 @each_dialect
 @pytest.mark.parametrize("failure", [holdfast.SerializationFailure, TimeoutError])
 @pytest.mark.parametrize("is_first_locked", [True, False])
-def test_a_retry_does_not_debit_twice(bank, items, locked, failure, is_first_locked):
+@pytest.mark.parametrize("amounts", [[30], [25, 5]], ids=["one debit", "two debits"])
+def test_a_retry_does_not_debit_twice(bank, items, locked, failure, is_first_locked, amounts):
     def debit():
-        item.balance -= 30
-        item.save()
+        for amount in amounts:
+            item.balance -= amount
+            item.save()
 
     item = items.create(balance=100)
     with suppress(failure), locked() if is_first_locked else bank.begun():
@@ -285,6 +292,29 @@ def test_a_cached_object_may_be_changed_and_saved(items, locked):
 
 
 @each_dialect
+@pytest.mark.parametrize("make_copy", [copy.copy, copy.deepcopy])
+def test_a_copy_is_checked_as_its_original_is(items, locked, make_copy):
+    item = items.get(pk=items.create().pk)
+    item.status = "edited"
+    with locked():
+        through(make_copy, item).save()
+    assert items.get().status == "edited"
+    item = items.get()
+    items.update(balance=70)
+    with pytest.raises(holdfast.OutdatedObject, match=r"Item.balance has changed in the database since"), locked():
+        through(make_copy, item).save()
+    assert not any("holdfast" in name for name in vars(item.__getstate__()["_state"]))
+
+
+@each_dialect
+def test_the_error_for_a_pickle_names_a_remedy_that_keeps_its_edit(items, locked):
+    item = items.get(pk=items.create().pk)
+    item.status = "edited"
+    with pytest.raises(holdfast.OutdatedObject, match=r"pickled.* repeat your edits.* would discard"), locked():
+        through_pickle(item).save()
+
+
+@each_dialect
 def test_a_field_that_was_fetched_for_all_peers_is_checked(items, locked):
     items.bulk_create([model()(pk=1), model()(pk=2)])
     first, second = items.defer("balance").fetch_mode(models.FETCH_PEERS)
@@ -355,14 +385,37 @@ def test_a_write_under_the_same_lock_is_no_rivals(items, locked, write):
 
 @each_dialect
 @pytest.mark.parametrize("write", [own_update, own_claim, own_save])
-@pytest.mark.parametrize(("balance", "status"), [(70, "new"), (100, "done"), (100 - 5, "done")])
-def test_a_save_does_not_undo_an_own_write_with_an_old_value_or_a_sum(items, locked, write, balance, status):
+@pytest.mark.parametrize("case", ["an old status", "an old balance", "a sum", "an earlier sum"])
+def test_a_save_does_not_undo_an_own_write_with_an_old_value_or_a_sum(items, locked, write, case):
     item = items.create()
-    stale = "status" if status == "new" else "balance"
+    stale = "status" if case == "an old status" else "balance"
     with pytest.raises(holdfast.OutdatedObject, match=rf"Item.{stale} .* own write.* lock_only"), locked():
+        if case == "an earlier sum":
+            item.balance -= 5
         write(items, item)
-        item.balance, item.status = balance, status
+        if case == "an old status":
+            item.balance = 70
+        else:
+            item.status = "done"
+        if case == "a sum":
+            item.balance -= 5
         item.save()
+
+
+@each_dialect
+@pytest.mark.parametrize("write", [own_update, own_claim, own_save])
+@pytest.mark.parametrize("case", ["a reset", "the written value", "that value ahead"])
+def test_a_number_that_was_assigned_may_replace_an_own_write(items, locked, write, case):
+    item = items.create()
+    with locked():
+        if case == "that value ahead":
+            item.balance = 70
+        write(items, item)
+        if case != "that value ahead":
+            item.balance = 5 if case == "a reset" else 70
+        item.balance -= 5
+        item.save(update_fields=["balance"])
+    assert items.get().balance == (0 if case == "a reset" else 65)
 
 
 @each_dialect

@@ -5,7 +5,6 @@ Without that app, the first call that gets a connection does. No signal follows 
 the end of a transaction, so methods are wrapped.
 """
 
-import copyreg
 import re
 import threading
 from collections.abc import Callable, Collection, Iterable, Sequence
@@ -14,8 +13,8 @@ from functools import wraps
 from typing import Any
 from weakref import WeakSet, ref
 
-from . import loaded_fields, own_writes, peers, rollbacks, row_locks, saves
-from .loaded_fields import ATTRIBUTES, Load, kept_row
+from . import copies, loaded_fields, own_writes, peers, rollbacks, row_locks, saves
+from .loaded_fields import Load, kept_row
 
 Method = Callable[..., Any]
 
@@ -61,7 +60,7 @@ def _install() -> None:
     for owner, of_owner in wrappers.items():
         for name, wrap in of_owner.items():
             setattr(owner, name, wraps(method := getattr(owner, name))(wrap(method)))
-    copyreg.pickle(ModelState, _reduce_without_note)
+    copies.listen(ModelState)
     signals.class_prepared.connect(_note_loads_of)
     _note_loads_below(Model)
     signals.pre_save.send = _before_receivers(signals.pre_save.send, saves.check_save, Model)
@@ -133,19 +132,10 @@ def _noting_refresh(refresh_from_db: Method) -> Method:
     return refresh
 
 
-def _reduce_without_note(state: object) -> Any:
-    """A pickle must not carry a value that the program has removed from the object."""
-    reduced: Any = state.__reduce_ex__(2)
-    return *reduced[:2], {name: value for name, value in (reduced[2] or {}).items() if name not in ATTRIBUTES}
-
-
 def _noting_copy(setstate: Method) -> Method:
-    """The values of a copy count as loaded, before any lock."""
-
     def restore(instance: Any, state: object) -> None:
         setstate(instance, state)
-        if (own := vars(instance).get("_state")) and not own.adding:
-            loaded_fields.note_present(instance, 0)
+        copies.note_restored(instance)
 
     return restore
 

@@ -11,6 +11,7 @@ from weakref import WeakKeyDictionary
 
 from ..._native import steady_ns
 from ..support.values import CONSTANTS, are_equal
+from . import amounts
 from .loaded_fields import keep, value_of
 from .rollbacks import is_in_transaction
 
@@ -28,6 +29,7 @@ class _Write(NamedTuple):
     before: object
     after: object
     is_claim: bool
+    uses: amounts.FirstUses | None  # kept until the transaction ends
 
 
 _Cell = tuple[Any, object]  # a field, and the key of a row
@@ -45,16 +47,19 @@ class _Writes:
             del writes[next(iter(writes))]
 
 
-def _add(connection: Any, cell: _Cell, before: object, after: object, is_claim: bool) -> None:
+def _add(connection: Any, cell: _Cell, before: object, after: object, is_claim: bool, is_locked: bool) -> None:
     writes = _writes.get(connection) or _writes.setdefault(connection, _Writes())
-    writes.add(cell, _Write(steady_ns(), before, keep(after), is_claim), is_in_transaction(connection))
+    is_open = is_in_transaction(connection)
+    uses = amounts.follow(*cell, after) if is_locked and is_open and not are_equal(before, after) else None
+    writes.add(cell, _Write(steady_ns(), before, keep(after), is_claim, uses), is_open)
 
 
 def note_save(connection: Any, instance: Any, fields: Iterable[Any], loaded: Mapping[str, object]) -> None:
     """Call this under a lock, while `loaded` still has the values from before the save."""
     for field in fields:
         if field.attname in loaded and not field.primary_key:
-            _add(connection, (field, instance.pk), loaded[field.attname], vars(instance)[field.attname], is_claim=False)
+            before, after = loaded[field.attname], vars(instance)[field.attname]
+            _add(connection, (field, instance.pk), before, after, is_claim=False, is_locked=True)
 
 
 def note_filter(queryset: Any, filtered: Any, conditions: dict[str, Any]) -> None:
@@ -79,7 +84,7 @@ def note_update(connection: Any, queryset: Any, values: Mapping[str, object], co
                     field, before = meta.get_field(name), keep(conditions[name]) if is_claim else _ANY
                     after = getattr(value, field.target_field.attname, value) if field.is_relation else value
                     for key in keys:
-                        _add(connection, (field, key), before, after, is_claim)
+                        _add(connection, (field, key), before, after, is_claim, is_locked)
 
 
 def _keys_in(key: Any, conditions: Mapping[str, Any]) -> set[object]:
@@ -96,7 +101,7 @@ def note_end(connection: Any, commits: bool) -> None:
         ended, writes.open = writes.open, {}
         for cell, of_cell in ended.items() if commits else ():
             for write in filter(lambda each: each.is_claim, of_cell):
-                writes.add(cell, write, is_open=False)
+                writes.add(cell, write._replace(uses=None), is_open=False)
 
 
 def last_value(connection: Any, field: Any, key: object, loaded: object, loaded_at: int) -> Any:

@@ -2,14 +2,14 @@
 """Takes a save out of its object's note after a rollback. The object itself keeps the values of that save."""
 
 from collections.abc import Collection
-from decimal import Decimal
-from inspect import getattr_static
+from contextlib import suppress
 from typing import Any, NamedTuple
 from weakref import WeakKeyDictionary
 
+from .amounts import AMOUNTS, watch
 from .loaded_fields import Note, formed, note_in, raw_note_in
 
-AMOUNTS = (int, float, Decimal)
+_SAVES_MAX = 16  # of an object, whose notes are kept apart
 
 _uncommitted: WeakKeyDictionary[Any, _Transaction] = WeakKeyDictionary()  # by connection
 
@@ -18,6 +18,7 @@ class Undone:
     """An amount whose save was rolled back. A next value can build on it only if the program reads it again."""
 
     def __init__(self, amount: Any, may_be_read: bool) -> None:
+        self.first_change: Any = None  # that of the first save, if several were rolled back
         self.amount, self.may_be_read = amount, may_be_read
 
 
@@ -26,6 +27,7 @@ class _Save(NamedTuple):
     model: Any
     names: frozenset[str] | None
     is_guarded: bool
+    number: int
 
 
 class _Transaction:
@@ -48,9 +50,12 @@ def _without(save: _Save, before: Note | None, note: Note, undone: dict[str, Und
     (values, times, _), fields = note, save.model._meta.concrete_fields
     names = {each.attname for each in fields if save.names is None or {each.name, each.attname} & save.names}
     old = {name: before.values.get(name, ...) if before else ... for name in names & values.keys()}
-    for name in old.keys() - undone.keys():
+    for name in old:
         if type(amount := values[name]) in AMOUNTS and old[name] is not ... and amount != old[name]:
-            undone[name] = Undone(amount, may_be_read=not (save.is_guarded and _watch_reads(save.model, name)))
+            if name not in undone:
+                undone[name] = Undone(amount, may_be_read=not (save.is_guarded and watch(save.model, name)))
+            with suppress(TypeError):  # the old value is no such number
+                undone[name].first_change = amount - old[name]
     return Note(values | old, {name: times[name] for name in times.keys() - old}, undone)
 
 
@@ -62,8 +67,9 @@ def note_save(instance: Any, connection: Any, names: Collection[str] | None, is_
     """Call this while the object still has its note from before the save."""
     if is_in_transaction(connection):
         transaction = _uncommitted.get(connection) or _uncommitted.setdefault(connection, _Transaction())
-        save = _Save(len(transaction.steps), type(instance), None if names is None else frozenset(names), is_guarded)
-        transaction.notes.setdefault(instance._state, {}).setdefault(save, raw_note_in(instance._state))
+        saves, listed = transaction.notes.setdefault(instance._state, {}), None if names is None else frozenset(names)
+        save = _Save(len(transaction.steps), type(instance), listed, is_guarded, min(len(saves), _SAVES_MAX))
+        saves.setdefault(save, raw_note_in(instance._state))
 
 
 def note_savepoint(connection: Any, sid: str) -> None:
@@ -79,37 +85,3 @@ def note_return(connection: Any, sid: str) -> None:
 def note_end(connection: Any, commits: bool) -> None:
     if (transaction := _uncommitted.pop(connection, None)) and not commits:
         transaction.take_back(0)
-
-
-# Reads of such an amount, which tell `balance -= 30` from `attempts = 2`
-
-
-def _watch_reads(model: Any, name: str) -> bool:
-    """Return False for a field with a descriptor of its own. Only a rollback under a lock makes a field pay."""
-    from django.db.models import Field
-
-    if type(descriptor := getattr_static(model, name, None)) is Field.descriptor_class:
-        setattr(model, name, descriptor := _Watched(name, descriptor))
-    return isinstance(descriptor, _Watched)
-
-
-class _Watched:
-    """Python asks a descriptor for a loaded value only if it also has __set__()."""
-
-    def __init__(self, name: str, descriptor: Any) -> None:
-        self._name, self._descriptor = name, descriptor
-
-    def __get__(self, instance: Any, owner: object = None) -> object:
-        value = self._descriptor.__get__(instance, owner)
-        note = getattr(getattr(instance, "_state", None), "holdfast_loaded", None)
-        if isinstance(note, Note) and (undone := note.undone.get(self._name)) and undone.amount == value:
-            undone.may_be_read = True
-        return value
-
-    def __set__(self, instance: object, value: object) -> None:
-        vars(instance)[self._name] = value
-
-    def __delete__(self, instance: object) -> None:
-        if self._name not in vars(instance):
-            raise AttributeError(self._name)
-        del vars(instance)[self._name]

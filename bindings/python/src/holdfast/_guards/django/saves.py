@@ -10,9 +10,8 @@ from typing import Any, NoReturn
 from ..._errors import OutdatedObject, TransactionError
 from ..._native import steady_ns
 from ..support.values import are_equal
-from . import own_writes
+from . import amounts, own_writes
 from .loaded_fields import UNSEEN, fields_of, note_fields, note_of, old_value
-from .rollbacks import AMOUNTS
 
 _ROWS_IN_QUERY = 500
 
@@ -70,7 +69,7 @@ def _check(instances: Collection[Any], using: str, names: Collection[str] | None
         for field in fields:
             _refuse_repeated_change(instance, field)
             if _would_undo(connection, instance, field, row[field.attname], own, is_listed=names is not None):
-                _refuse(f"{type(instance).__name__}.{field.name} has changed in the database")
+                _refuse_change(instance, field)
 
 
 def _fields_at_risk(instance: Any, using: str, names: Collection[str] | None, since: int) -> list[Any]:
@@ -107,13 +106,15 @@ def _would_undo(connection: Any, instance: Any, field: Any, stored: Any, row: An
     written = own_writes.last_value(connection, field, instance.pk, old, loaded_at)
     if written is ... or differs(field, written, stored, row):
         return True
+    if amounts.is_current(instance, field):
+        return False
     own = vars(instance)[field.attname]
     return _may_build_on(old, own, field, is_listed) and differs(field, own, stored, row)
 
 
 def _may_build_on(old: object, own: object, field: Any, is_listed: bool) -> bool:
     """The program may replace its own write, but not by accident, nor by a sum or an edit of the value before it."""
-    if isinstance(old, (dict, list)) or (type(old) in AMOUNTS and not (field.choices or field.is_relation)):
+    if isinstance(old, (dict, list)) or (type(old) in amounts.AMOUNTS and not (field.choices or field.is_relation)):
         return True
     return not is_listed and are_equal(old, own)
 
@@ -148,7 +149,8 @@ def _refuse_repeated_change(instance: Any, field: Any) -> None:
     name = field.attname
     old, undone, own = old_value(instance, name), note_of(instance).undone.get(name), vars(instance)[name]
     with suppress(TypeError):  # one of them is no number
-        if undone and undone.may_be_read and own - undone.amount == undone.amount - old != 0:
+        may_repeat = undone and undone.may_be_read and undone.amount != old
+        if undone and may_repeat and own - undone.amount in (undone.amount - old, undone.first_change):
             raise OutdatedObject(
                 f"{type(instance).__name__}.{field.name} still had a change that was rolled back, so this save would "
                 "make it twice; pass the object as refresh=[...], or load it after the lock. If the value is right, "
@@ -156,11 +158,22 @@ def _refuse_repeated_change(instance: Any, field: Any) -> None:
             )
 
 
+def _refuse_change(instance: Any, field: Any) -> NoReturn:
+    subject = f"{type(instance).__name__}.{field.name}"
+    if note_of(instance).times.get(field.attname) == 0:
+        raise OutdatedObject(
+            f"{subject} has changed in the database, or in the object before it was pickled, so this save may undo a "
+            "change; load the object after the lock, and repeat your edits on it, because refresh= would discard "
+            "them. If the save should overwrite the row, pass lock_only=True"
+        )
+    _refuse(f"{subject} has changed in the database")
+
+
 def _refuse(change: str) -> NoReturn:
     raise OutdatedObject(
         f"{change} since the object was loaded, and this save would undo that; pass the object as refresh=[...], or "
-        "load it after the lock. If the cause is your own write, call refresh_from_db() after it. If the save "
-        "should overwrite the row, pass lock_only=True"
+        "load it after the lock, and make your edits after that. If the cause is your own write, call "
+        "refresh_from_db() after it. If the save should overwrite the row, pass lock_only=True"
     )
 
 
