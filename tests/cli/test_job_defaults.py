@@ -42,6 +42,40 @@ def test_the_default_zone_is_that_of_cron(days):
     assert label("03-29 00:30", "--every=day", "mistyped", cron_tz="Europe/Berln") == ""
 
 
+def run_with_cron_tz(days, when, cron_tz, *options):
+    env = dict(days.at(when).sandbox.env, TZ="UTC", CRON_TZ=cron_tz)
+    return days.sandbox.run("once", *options, "job", "echo", "ran", env=env)
+
+
+@pytest.mark.parametrize(
+    "every, cron_tz, first, second",
+    [
+        ("2h", "America/Los_Angeles", "01-11 03:00", "01-11 11:00"),  # these two would be skipped
+        ("day", "America/Los_Angeles", "01-12 06:00", "01-13 06:00"),
+        ("month", "Asia/Tokyo", "01-31 19:00", "01-31 19:01"),  # this would be repeated
+    ],
+)
+def test_a_length_does_not_move_to_the_zone_of_cron(days, every, cron_tz, first, second):
+    assert run_with_cron_tz(days, first, "", f"--every={every}").out == b"ran\n"
+    refused = run_with_cron_tz(days, second, cron_tz, f"--every={every}")
+    assert (refused.code, refused.out) == (64, b"") and b"$CRON_TZ" in refused.err and b"--zone" in refused.err
+    kept = run_with_cron_tz(days, second, cron_tz, f"--every={every}", "--zone=local")
+    assert (kept.code, kept.out) == (0, b"" if every == "month" else b"ran\n")
+
+
+@pytest.mark.parametrize("options", [[], ["-n"], ["--tries=2"]])
+def test_a_length_stays_in_the_zone_of_cron(days, options):
+    def run(when, *more):
+        result = run_with_cron_tz(days, when, "Europe/Berlin", *options, *more)
+        assert result.code == 0
+        return result.out.count(b"ran")
+
+    times = "03-27 00:00", "03-27 05:00", "03-28 05:00", "03-29 00:00", "03-29 23:00"
+    assert [run(when, "--every=day") for when in times] == [1, 0, 1, 1, 0]
+    assert run("03-29 23:30", "--every=day", "--force") == 1
+    assert run("03-30 05:00", "--every=2h") == 1
+
+
 def test_a_given_zone_becomes_the_jobs(days):
     assert run_in(days.at("03-01 03:00"), "Europe/Berlin", NIGHTLY).out
     assert run_in(days.at("03-02 04:00"), "Europe/Berlin", NIGHTLY, "--zone=UTC").out

@@ -142,6 +142,7 @@ int hf__calendar_new(hf__calendar **calendar, const char *every, const char *zon
         return HF_EINVALID;
     if (offset_ms <= -made->length_ms || offset_ms >= made->length_ms)
         return fail_offset(made, offset_ms, err);
+    made->zone_is_of_cron = zone == NULL && hf__calendar_is_local(made) && hf__zone_of_cron() != NULL;
     return zone != NULL || hf__calendar_is_local(made) ? hf__zone_load_for_job(&made->zone, zone, err) : HF_OK;
 }
 

@@ -12,6 +12,7 @@ typedef struct hf__calendar {
     int64_t  offset_ms;
     hf__zone zone;
     bool     zone_is_default; /* it is the host's or the runtime's, so other hosts may have another */
+    bool     zone_is_of_cron; /* a length has taken it from $CRON_TZ */
     hf__cron cron;            /* if `every` is HF_CRON_EVERY */
 } hf__calendar;
 

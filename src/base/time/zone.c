@@ -207,11 +207,18 @@ int hf__zone_load(hf__zone *zone, const char *name, hf_error *err)
     return report(load_name(zone, name), name, "", err);
 }
 
+const char *hf__zone_of_cron(void)
+{
+    const char *cron_tz = hf__os_trusted_env("CRON_TZ");
+
+    return cron_tz != NULL && cron_tz[0] != '\0' ? cron_tz : NULL;
+}
+
 int hf__zone_load_for_job(hf__zone *zone, const char *name, hf_error *err)
 {
-    const char *cron_tz = name == NULL ? hf__os_trusted_env("CRON_TZ") : NULL;
+    const char *cron_tz = name == NULL ? hf__zone_of_cron() : NULL;
 
-    if (cron_tz == NULL || cron_tz[0] == '\0')
+    if (cron_tz == NULL)
         return hf__zone_load(zone, name, err);
     *zone = (hf__zone){0};
     return load_local(zone, cron_tz, " in $CRON_TZ", err);

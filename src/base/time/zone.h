@@ -24,6 +24,9 @@ void hf__zone_finish(hf__zone *zone);
 /* The same, but NULL is $CRON_TZ if that is set. Cron then starts the job by that zone. */
 int hf__zone_load_for_job(hf__zone *zone, const char *name, hf_error *err);
 
+/* Returns $CRON_TZ, or NULL if it is unset or empty. */
+const char *hf__zone_of_cron(void);
+
 /* Whether both were loaded from the same data. A zone of the system equals no other. */
 bool hf__zone_equal(const hf__zone *a, const hf__zone *b);
 

@@ -50,14 +50,20 @@ static bool time_is_short(const hf__acquire *a, int64_t now_us)
     return end_us > a->budget_us || end_us > hf__after_ms(a->sent_us, job_of(a)->verdict.lease_ms / 2);
 }
 
+static hf__held_grant *new_zone_probe(hf_lock *lock)
+{
+    char name[HF_NAME_MAX + 1];
+
+    return hf__job_probe_new(lock, hf__job_record_name(name, lock->name, HF_JOB_BEGUN), false);
+}
+
 static int send_zone_probe(hf__acquire *a, int64_t now_us)
 {
     hf__job_acquire *job = job_of(a);
-    char             name[HF_NAME_MAX + 1];
 
     if (now_us >= a->budget_us)
         return hf__claim_out_of_time(a, now_us);
-    job->zone_probe = hf__job_probe_new(a->lock, hf__job_record_name(name, a->lock->name, HF_JOB_BEGUN), false);
+    job->zone_probe = new_zone_probe(a->lock);
     if (job->zone_probe == NULL)
         return hf__claim_out_of_memory(a, now_us);
     hf__held_grant_fill_attempt(job->zone_probe, &a->request, hf__claim_request_deadline(a, now_us), now_us);
@@ -193,10 +199,12 @@ static int on_reply_with_name(hf__acquire *a, int64_t now_us)
 
 static bool is_probing(const hf__acquire *a)
 {
-    return a->partner != NULL && job_of(a)->probe.step != HF__PROBE_NONE;
+    int step = job_of(a)->probe.step;
+
+    return step == HF__PROBE_ZONE || (a->partner != NULL && step != HF__PROBE_NONE);
 }
 
-/* The acquire has its period, and goes on to the next probe or to its name. */
+/* The acquire goes on to its period, to the next probe or to its name. */
 static int next_claim(hf__acquire *a, int64_t now_us)
 {
     hf__job_acquire *job = job_of(a);
@@ -206,6 +214,10 @@ static int next_claim(hf__acquire *a, int64_t now_us)
     a->failures = 0;
     if (now_us >= a->budget_us)
         return hf__claim_out_of_time(a, now_us);
+    if (job->probe.step == HF__PROBE_ZONE) {
+        job->probe.step = HF__PROBE_NONE;
+        return hf__claim_begin(a, hf__job_acquire_claim(job, now_us), now_us);
+    }
     if (!is_probing(a))
         return hf__claim_begin(a, hf__held_grant_new(a->lock, a->lock->number, NULL), now_us);
     return hf__claim_begin(a, hf__job_past_is_searched(job) ? hf__job_past_probe(job) : hf__job_edit_probe(job),
@@ -319,7 +331,7 @@ static int on_undo_reply(hf__acquire *a, int64_t now_us)
     hf__job_acquire *job = job_of(a);
 
     hf__claim_end_undo(a, now_us);
-    if (a->partner != NULL && job->probe.is_answered)
+    if ((a->partner != NULL || job->probe.step == HF__PROBE_ZONE) && job->probe.is_answered)
         return next_claim(a, now_us);
     if (!job->restart || a->partner != NULL || hf__claim_is_over(a, now_us))
         return hf__claim_give_up(a, now_us);
@@ -329,8 +341,13 @@ static int on_undo_reply(hf__acquire *a, int64_t now_us)
 
 int hf__job_acquire_begin(hf__acquire *a, int64_t now_us)
 {
-    hf__job_acquire_init(job_of(a), a->lock, a->begun_us);
-    return hf__claim_begin(a, hf__job_acquire_claim(job_of(a), now_us), now_us);
+    hf__job_acquire *job = job_of(a);
+
+    hf__job_acquire_init(job, a->lock, a->begun_us);
+    if (!job->handle->calendar->zone_is_of_cron || a->lock->forced != NULL) /* a forced call has its period already */
+        return hf__claim_begin(a, hf__job_acquire_claim(job, now_us), now_us);
+    job->probe.step = HF__PROBE_ZONE;
+    return hf__claim_begin(a, new_zone_probe(a->lock), now_us);
 }
 
 /* A job needs several requests in a row. So each reply that comes in time gives the next one a whole server timeout. */

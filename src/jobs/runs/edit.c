@@ -193,6 +193,8 @@ static int take_record_of_run_or_success(hf__job_acquire *job, hf__mark *mark, h
 int hf__job_edit_take(hf__job_acquire *job, hf__mark *mark, hf_error *err)
 {
     switch (job->probe.step) {
+    case HF__PROBE_ZONE:
+        return hf__job_zone_check(job, &mark->holder, err);
     case HF__PROBE_RECORD:
         return take_record_of_run_or_success(job, mark, err);
     case HF__PROBE_SEEN:

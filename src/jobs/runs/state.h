@@ -9,6 +9,7 @@
 
 enum hf__probe_step {
     HF__PROBE_NONE,
+    HF__PROBE_ZONE,   /* precedes the claim on the period; see zone.h */
     HF__PROBE_RECORD, /* this and the next four look for a run under an earlier schedule; see edit.h */
     HF__PROBE_SEEN,
     HF__PROBE_ENTRY,

@@ -15,7 +15,10 @@
 
 bool hf__job_zone_is_unchecked(const hf__job_acquire *job)
 {
-    return !job->knows_zone && job->handle->calendar->zone_is_default && hf__every_is_cron(job->period.every);
+    const hf__calendar *calendar = job->handle->calendar;
+
+    return !job->knows_zone &&
+           (hf__every_is_cron(job->period.every) ? calendar->zone_is_default : calendar->zone_is_of_cron);
 }
 
 static const char *show_offset(char text[OFFSET_SIZE], const hf__zone *zone, int64_t at_ms)
@@ -41,6 +44,19 @@ static int refuse(const hf_lock *lock, const hf__period *ran, const hf_holder *w
                     show_offset(ours, &hf__job_handle_of(lock)->calendar->zone, ran->scheduled_ms));
 }
 
+static int refuse_length(const hf_lock *lock, const hf_holder *writer, hf_error *err)
+{
+    char name[SHOWN_JOB], host[SHOWN_HOST];
+
+    return hf__fail(
+        err, HF_EINVALID,
+        "\"%s\" last ran on %s with another time zone or offset than this caller, whose zone is $CRON_TZ, so "
+        "a run could be lost or repeated; give all its callers the zone of that run (--zone, or the option "
+        "zone), which is \"local\" if it was the host's",
+        hf__name_show(lock->name, lock->name_len, name, sizeof name),
+        hf__name_show(writer->host, strnlen(writer->host, sizeof writer->host), host, sizeof host));
+}
+
 int hf__job_zone_check(hf__job_acquire *job, const hf_holder *writer, hf_error *err)
 {
     hf__period ran;
@@ -48,6 +64,10 @@ int hf__job_zone_check(hf__job_acquire *job, const hf_holder *writer, hf_error *
 
     if (!hf__job_zone_is_unchecked(job) || !hf__job_note_parse(&ran, &clock_ms, writer->note))
         return HF_OK;
+    if (!hf__every_is_cron(job->period.every)) {
+        job->knows_zone = true;
+        return hf__job_bounds_differ(&ran, job->handle->calendar) ? refuse_length(job->lock, writer, err) : HF_OK;
+    }
     job->knows_zone = hf__every_is_cron(ran.every);
     return hf__job_zone_differs(&ran, &job->period, job->handle->calendar) ? refuse(job->lock, &ran, writer, err)
                                                                            : HF_OK;

@@ -4,7 +4,12 @@
  * has its zone, and a caller that was given no zone must agree with it.
  *
  * The caller reads that record while it holds the job's name, because a new job's first callers may start together. A
- * late call may have met the record before (edit.h). These functions run under the mutex.
+ * late call may have met the record before (edit.h).
+ *
+ * A length is checked only if its zone is $CRON_TZ, which clients up to 0.10 ignore. Its labels are local times, so the
+ * caller may find its label done by a run of another period. It therefore reads the record before it claims its period.
+ *
+ * These functions run under the mutex.
  */
 #ifndef HF_JOBS_ZONE_H
 #define HF_JOBS_ZONE_H

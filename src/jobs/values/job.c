@@ -131,6 +131,17 @@ bool hf__job_zone_differs(const hf__period *ran, const hf__period *wanted, const
            hf__cron_next(cron, &other, at_ms) != hf__cron_next(cron, own, at_ms);
 }
 
+/* Zones that are whole periods apart have the same bounds, but give them other labels. */
+bool hf__job_bounds_differ(const hf__period *ran, const hf__calendar *calendar)
+{
+    hf__period own;
+
+    if (hf__every_is_cron(ran->every) || strcmp(ran->every, calendar->every) != 0)
+        return false;
+    return hf__calendar_find(calendar, ran->label, &own) &&
+           (own.start_ms != ran->start_ms || own.end_ms != ran->end_ms);
+}
+
 /* An edit of a cron expression may make a period much longer, and its mark must then still be there. */
 int64_t hf__job_grace_ms(const hf__calendar *calendar, const hf__period *period)
 {

@@ -48,6 +48,9 @@ bool hf__job_was_moved_later(const hf__period *ran, const hf__period *wanted, co
 /* Whether the period `ran` had another zone than this calendar, and the wanted period would be another in that zone. */
 bool hf__job_zone_differs(const hf__period *ran, const hf__period *wanted, const hf__calendar *calendar);
 
+/* Whether the period `ran` has this calendar's length, and its label stands for another span of time there. */
+bool hf__job_bounds_differ(const hf__period *ran, const hf__calendar *calendar);
+
 /* A period's mark lasts at least this long after it was written, and after the period's end. */
 int64_t hf__job_grace_ms(const hf__calendar *calendar, const hf__period *period);
 
