@@ -46,18 +46,19 @@ static int open_file(hf__login *login, hf_error *err)
 int hf__login_settle(hf__login *login, const hf_url *url, const char *variable, hf_error *err)
 {
     const char *from_env = variable != NULL ? getenv(variable) : NULL;
+    bool        is_in_env = from_env != NULL && from_env[0] != '\0';
     int         status = HF_OK;
 
     if (url != NULL && (status = take(&login->user, url->user, "user", err)) == HF_OK)
         status = take(&login->password, url->password, "password", err);
     drop_if_empty(&login->user);
-    if (login->user == NULL || login->file_name != NULL) /* otherwise the user logs in without a password */
+    if (login->user == NULL || login->file_name != NULL || is_in_env) /* otherwise the user logs in without one */
         drop_if_empty(&login->password);
     if (status != HF_OK || login->password != NULL)
         return status;
     if (login->file_name != NULL)
         return open_file(login, err);
-    return from_env != NULL && from_env[0] != '\0' ? take(&login->password, from_env, "password", err) : HF_OK;
+    return is_in_env ? take(&login->password, from_env, "password", err) : HF_OK;
 }
 
 void hf__login_finish(hf__login *login)

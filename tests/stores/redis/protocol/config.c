@@ -143,6 +143,12 @@ static void the_password_comes_from_url_then_file_then_environment(void **state)
     accept("redis://:@h");
     assert_string_equal(config.login.password, "from env");
     hf__redis_config_finish(&config);
+    accept("redis://me:@h");
+    assert_string_equal(config.login.password, "from env");
+    hf__redis_config_finish(&config);
+    accept("redis://me@h?password=");
+    assert_string_equal(config.login.password, "from env");
+    hf__redis_config_finish(&config);
     accept("redis://me:@h?password-file=password");
     assert_string_equal(config.login.password, "from file");
     hf__redis_config_finish(&config);
