@@ -68,6 +68,15 @@ static const char schema[] =
     ") ENGINE=InnoDB;\n"
     "INSERT IGNORE INTO holdfast_meta (id, version, floor, swept_us) VALUES (1, 1, 0, 0)";
 
+/* The comment on holdfast_claim.client has mentioned detached grants for as long as the schema has had marks. */
+static const char create_marks[] =
+    "SET sql_notes = IF(EXISTS (SELECT 1 " OWN_TABLES " = 'holdfast_mark') OR NOT EXISTS (SELECT 1"
+    " FROM information_schema.columns WHERE table_schema = DATABASE() AND table_name = 'holdfast_claim'"
+    " AND column_comment LIKE '%detached'), IF(@@sql_notes, 'ON', 'OFF'), '" HF__DB_OWN_ERROR
+    "the table holdfast_mark was"
+    " dropped. Restore it, or to let finished work run again, apply the output of `holdfast schema "
+    "mysql`');" MARK_TABLE;
+
 static const char view[] =
     "CREATE OR REPLACE VIEW holdfast_view AS\n"
     "SELECT COALESCE(CONVERT(q.name USING utf8mb4), HEX(q.name)) COLLATE utf8mb4_bin AS `key`,\n"
@@ -318,7 +327,7 @@ static const char *const statements[HF__DB_STATEMENTS] = {
                             "UPDATE holdfast_mark SET " BLANK_MARK " WHERE FALSE;DELETE FROM holdfast_mark WHERE FALSE;"
                             "UPDATE holdfast_claim SET expires_us=0,entered_us=0 WHERE FALSE;"
                             "DELETE FROM holdfast_claim WHERE FALSE",
-    [HF__DB_CREATE_MARKS] = MARK_TABLE,
+    [HF__DB_CREATE_MARKS] = create_marks,
 
     [HF__DB_BEGIN_GROUP] = "START TRANSACTION;SELECT " NOW ",0,0",
     [HF__DB_SET_CREATE_ROWS] = SET_CREATE_ROWS(KEYS, ""),

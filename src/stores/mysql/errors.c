@@ -139,8 +139,10 @@ static int fail(hf__my_conn *conn, const char *flaw, hf__reply *reply, hf_error 
 
     if (reply != NULL)
         reply->error_class = error_class;
-    hf__fail(err, status, "the lock database %s: %.200s (MySQL %u); %s", conn->target->url, mysql_error(conn->mysql),
-             number, flaw != NULL && number == ACCESS_DENIED ? flaw : advice(conn, number, error_class));
+    if (!hf__db_report_own_error(conn->target->url, mysql_error(conn->mysql), status, err))
+        hf__fail(err, status, "the lock database %s: %.200s (MySQL %u); %s", conn->target->url,
+                 mysql_error(conn->mysql), number,
+                 flaw != NULL && number == ACCESS_DENIED ? flaw : advice(conn, number, error_class));
     if (err != NULL)
         err->sys = (int)number;
     if (status == HF_EREFUSED && !is_permanent(number))

@@ -92,8 +92,9 @@ int hf__pg_fail(const hf__pg_conn *conn, hf__error_class error_class, const char
     len = (int)strcspn(message, "\n");
     if (reply != NULL && reply->error_class == HF__ERROR_NONE)
         reply->error_class = error_class;
-    hf__fail(err, status, "the lock database %s: %.*s%s%s; %s", conn->target->url, len < 200 ? len : 200, message,
-             state[0] != '\0' ? " " : "", state, advice(error_class, state, message));
+    if (!hf__db_report_own_error(conn->target->url, message, status, err))
+        hf__fail(err, status, "the lock database %s: %.*s%s%s; %s", conn->target->url, len < 200 ? len : 200, message,
+                 state[0] != '\0' ? " " : "", state, advice(error_class, state, message));
     if (err != NULL && status == HF_EREFUSED && lacks_resources(state))
         err->sys = ENOSPC; /* contract 31 */
     if (status == HF_EREFUSED && !is_permanent(state))

@@ -241,8 +241,37 @@ static void must_be_refused(const char *url, const char *advice)
 
     assert_status_err(HF_EREFUSED, hf_open(&client, url, DB_OPTIONS(), &err), &err);
     assert_false(hf_error_is_temporary(&err));
-    if (strstr(err.text, advice) == NULL)
+    if (strstr(err.text, advice) == NULL || strstr(err.text, "sql_notes") != NULL ||
+        strstr(err.text, "parameter") != NULL)
         fail_msg("%s", err.text);
+}
+
+static void once_must_be_refused(const char *table, const char *advice)
+{
+    hf_client *client = db_open(server.url);
+    hf_lock   *lock;
+    hf_error   err;
+    char       sql[100];
+
+    snprintf(sql, sizeof sql, "ALTER TABLE %s RENAME TO aside", table);
+    db_do(sql);
+    assert_status(HF_OK, hf_once(&lock, client, "job", FOR_A_DAY(), NULL, NULL));
+    assert_status_err(HF_EREFUSED, hf_acquire(lock, HF_NOWAIT, NULL, &err), &err);
+    snprintf(sql, sizeof sql, "ALTER TABLE aside RENAME TO %s", table);
+    db_do(sql);
+    if (strstr(err.text, advice) == NULL || strstr(err.text, "needs the table holdfast_mark") != NULL)
+        fail_msg("%s", err.text);
+    hf_free(lock);
+    hf_close(client, 10000);
+}
+
+/* On PostgreSQL, a store without its marks looks like one from before there were marks. */
+static void once_names_the_one_table_that_is_missing(void **state)
+{
+    (void)state;
+    once_must_be_refused("holdfast_claim", "holdfast_claim");
+    if (!server.postgres)
+        once_must_be_refused("holdfast_mark", ": the table holdfast_mark was dropped");
 }
 
 /* A migration tool drops the tables that it does not know. Each message says how to go on. */
@@ -332,6 +361,7 @@ static int run_cases(void)
         cmocka_unit_test_teardown(the_view_shows_holders_and_waiters, free_handles),
         cmocka_unit_test_teardown(time_zones_have_no_effect, free_handles),
         cmocka_unit_test_teardown(the_documented_privileges_are_enough, free_handles),
+        cmocka_unit_test_teardown(once_names_the_one_table_that_is_missing, free_handles),
         cmocka_unit_test_teardown(dropped_tables_come_back_only_without_a_trace, free_handles),
     };
     int failed;

@@ -10,6 +10,7 @@
 #include <sys/param.h>
 
 #include "base/array.h"
+#include "base/error.h"
 #include "base/hex.h"
 #include "base/unicode.h"
 #include "stores/shared/database/driver/statements.h"
@@ -188,4 +189,15 @@ void hf__batch_add_text(hf__batch *batch, const char *sql)
         put(batch, ";", 1);
     put(batch, sql, strlen(sql));
     batch->count++;
+}
+
+bool hf__db_report_own_error(const char *url, const char *message, int status, hf_error *err)
+{
+    const char *text = strstr(message, HF__DB_OWN_ERROR "the table");
+
+    if (text == NULL)
+        return false;
+    text += strlen(HF__DB_OWN_ERROR);
+    hf__fail(err, status, "the lock database %s: %.*s", url, (int)strcspn(text, "'\"\n"), text);
+    return true;
 }

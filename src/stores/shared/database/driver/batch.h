@@ -14,13 +14,20 @@
 
 #include "stores/shared/sql/row.h"
 
-/* The SQL of one kind of server. */
 /* A schema begins by failing with this text and the names of these traces, if one exists without holdfast_lock. That
  * table is created first. New tables would let finished work run again. The text has no semicolon, at which a driver
  * may split a batch. */
 #define HF__DB_TRACES "('holdfast_claim','holdfast_mark','holdfast_meta','holdfast_view')"
-#define HF__DB_DROPPED "holdfast: the tables of this store were dropped. Restore them, or to start afresh, also drop "
+#define HF__DB_DROPPED                                                                                                 \
+    HF__DB_OWN_ERROR "the tables of this store were dropped. Restore them, or to start afresh, also drop "
 
+/* Begins a text with which our SQL fails on purpose. The server quotes it within a message about something else. */
+#define HF__DB_OWN_ERROR "holdfast: "
+
+/* If a server's message quotes such a text, this fills *err with that text alone, and returns true. */
+bool hf__db_report_own_error(const char *url, const char *message, int status, hf_error *err);
+
+/* The SQL of one kind of server. */
 typedef struct hf__dialect {
     const char *const *statements;                 /* by enum hf__db_statement; ?1.. are the arguments */
     const char        *schema;                     /* creates the tables */

@@ -7,6 +7,8 @@
  */
 #include "stores/shared/database/locks/marks.h"
 
+#include <string.h>
+
 #include "base/error.h"
 #include "stores/shared/database/client/round_trip.h"
 #include "stores/shared/database/driver/statements.h"
@@ -24,6 +26,8 @@ int hf__db_explain_marks(const hf__db *db, const hf__db_conn *conn, int status, 
 
     if (status == HF_OK || !hf__db_marks_unavailable(conn))
         return status;
+    if (conn->error_class == HF__ERROR_NO_TABLE && strstr(err->text, "holdfast_mark") == NULL)
+        return status; /* the server has named another table */
     hf__fail(err, status,
              "the lock database %.160s: %s; `once` needs the table holdfast_mark. Have the owner run the output of"
              " `holdfast schema %s` and grant SELECT, INSERT, UPDATE and DELETE on it and on holdfast_claim",
