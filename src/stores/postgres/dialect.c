@@ -90,10 +90,22 @@ static const char view[] =
     "  FROM holdfast_claim c WHERE c.mode <> 0\n"
     "    AND c.expires_us > (extract(epoch FROM clock_timestamp()) * 1000000)::bigint) q";
 
+/* The documented rights stay. Unlike default privileges, they differ between holdfast_lock and holdfast_meta. */
 const char hf__postgres_revoke[] =
-    "DO $$ DECLARE web name; BEGIN\n"
-    "  FOR web IN SELECT rolname FROM pg_roles WHERE rolname IN " HF__PG_WEB_ROLES " AND rolname <> current_user LOOP\n"
-    "    EXECUTE format('REVOKE ALL ON " HF__PG_STORE_TABLES " FROM %I', web);\n"
+    "DO $$ DECLARE web record; BEGIN\n"
+    "  FOR web IN WITH given AS (\n"
+    "    SELECT name, rolname, string_agg(DISTINCT privilege_type, ',' ORDER BY privilege_type) AS rights\n"
+    "    FROM unnest('{" HF__PG_STORE_TABLES "}'::text[]) name\n"
+    "      JOIN pg_class c ON c.oid = to_regclass(name), aclexplode(relacl) JOIN pg_roles r ON r.oid = grantee\n"
+    "    WHERE rolname IN " HF__PG_WEB_ROLES " AND rolname <> current_user AND r.oid <> relowner\n"
+    "    GROUP BY name, rolname)\n"
+    "  SELECT name, rolname FROM given g\n"
+    "  WHERE rights <> CASE name WHEN 'holdfast_meta' THEN 'SELECT,UPDATE' WHEN 'holdfast_view' THEN 'SELECT'\n"
+    "      ELSE 'DELETE,INSERT,SELECT,UPDATE' END\n"
+    "    OR (SELECT count(*) FROM given WHERE rolname = g.rolname AND rights = g.rights\n"
+    "      AND name IN ('holdfast_lock', 'holdfast_meta')) = 2\n"
+    "  LOOP\n"
+    "    EXECUTE format('REVOKE ALL ON %I FROM %I', web.name, web.rolname);\n"
     "  END LOOP;\n"
     "END $$;\n";
 

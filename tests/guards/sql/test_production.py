@@ -225,6 +225,46 @@ def test_an_upgrade_closes_the_tables_to_the_web_once(tmp_path, revision, is_clo
     assert [may_read(role) for role in ("web_anon", "authenticated", "cashier")] == [not is_closed, True, True]
 
 
+def database_with_default_rights(tmp_path, rights):
+    shop = new_database(tmp_path)
+    for role in "web_anon", "authenticated":
+        shop(f"DO $$ BEGIN CREATE ROLE {role}; EXCEPTION WHEN duplicate_object THEN END $$")
+    shop(f"ALTER DEFAULT PRIVILEGES IN SCHEMA public GRANT {rights} ON TABLES TO web_anon")
+    return shop
+
+
+def readable_tables(shop, role):
+    tables = "SELECT relname::text FROM pg_class WHERE relname LIKE 'holdfast%' AND relkind IN ('r', 'v')"
+    return {name for (name,) in shop(f"{tables} AND has_table_privilege('{role}', oid, 'SELECT')")}
+
+
+@only("postgresql")
+@pytest.mark.parametrize("rights", ["ALL", "SELECT, INSERT, UPDATE, DELETE", "SELECT, INSERT, UPDATE"])
+def test_an_upgrade_keeps_the_rights_for_pruning(tmp_path, rights):
+    shop = database_with_default_rights(tmp_path, rights)
+    apply_schema(shop.url)
+    shop(f"GRANT {rights} ON holdfast_guards, holdfast_done TO web_anon")  # as an earlier revision has left them
+    shop("GRANT SELECT, INSERT, UPDATE, DELETE ON holdfast_guards, holdfast_done TO authenticated")
+    shop("COMMENT ON FUNCTION holdfast_schema_digest IS 'revision 11, digest other'")
+    apply_schema(shop.url)
+    assert readable_tables(shop, "authenticated") == {"holdfast_guards", "holdfast_done"}
+    assert readable_tables(shop, "web_anon") == set()
+
+
+@only("postgresql")
+@pytest.mark.parametrize("rights", ["ALL", "SELECT, INSERT, UPDATE, DELETE", "SELECT, UPDATE", "SELECT"])
+def test_the_stores_script_keeps_the_documented_rights(tmp_path, rights):
+    shop, script = database_with_default_rights(tmp_path, rights), output(HOLDFAST, "schema", "postgresql")
+    apply_schema(shop.url, script)
+    assert readable_tables(shop, "web_anon") == set()
+    shop(f"GRANT {rights} ON ALL TABLES IN SCHEMA public TO web_anon")
+    shop("GRANT SELECT, INSERT, UPDATE, DELETE ON holdfast_lock, holdfast_claim, holdfast_mark TO authenticated")
+    shop("GRANT SELECT, UPDATE ON holdfast_meta TO authenticated; GRANT SELECT ON holdfast_view TO authenticated")
+    apply_schema(shop.url, script)
+    assert len(readable_tables(shop, "authenticated")) == 5
+    assert readable_tables(shop, "web_anon") == set()
+
+
 @only("postgresql")
 def test_a_role_that_may_not_guard_ends_no_session(shop):
     name, url = account(shop)
