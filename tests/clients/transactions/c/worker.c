@@ -114,10 +114,15 @@ static int lock_and_go_on(hf_tx *tx, word *step, hf_error *error)
         else
             names[count++] = strsep(&rest, ",");
     }
-    int status = hf_lock_in(tx != NULL ? hf_tx_db(tx) : db, names, count, number_of("wait", HF_FOREVER),
-                            HF_LOCK_IN_OPTIONS(.work = take_steps, .arg = step + 1, .spare = spare, .shared = shared,
-                                               .shared_count = shared_count),
-                            error);
+    hf_lock_in_options options = *HF_LOCK_IN_OPTIONS(.work = take_steps, .arg = step + 1, .spare = spare);
+#ifdef OF_RELEASE
+    (void)shared;
+#else
+    options.shared = shared;
+    options.shared_count = shared_count;
+#endif
+    int status =
+        hf_lock_in(tx != NULL ? hf_tx_db(tx) : db, names, count, number_of("wait", HF_FOREVER), &options, error);
     if (spare.connection != NULL)
         driver_close(spare);
     return status;

@@ -77,8 +77,10 @@ void lock([[maybe_unused]] pqxx::work &tx, const std::string &list, [[maybe_unus
         else
             names.push_back(name);
     }
-#ifdef HF_LOCK_IN_OPTIONS
+#ifndef OF_RELEASE
     holdfast::lock_in(tx, names, {wait, {}, shared});
+#elif defined HF_LOCK_IN_OPTIONS
+    holdfast::lock_in(tx, names, {wait});
 #else
     throw std::runtime_error("this release has no transaction lock");
 #endif

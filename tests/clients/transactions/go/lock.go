@@ -15,7 +15,7 @@ func (w worker[T]) lock(ctx context.Context, tx T, c call, all []string, work fu
 	var names []string
 	for _, name := range all {
 		if shared, isShared := strings.CutPrefix(name, "~"); isShared {
-			options = append(options, holdfast.Shared(shared))
+			options = append(options, sharedOption(shared))
 		} else {
 			names = append(names, name)
 		}

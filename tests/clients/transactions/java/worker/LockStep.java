@@ -18,7 +18,9 @@ final class LockStep {
                 .filter(name -> name.startsWith("~"))
                 .map(name -> name.substring(1))
                 .toArray(String[]::new);
-        if (shared.length > 0) options.add(Option.shared(shared));
+        if (shared.length > 0) { // this file is also compiled against a release that lacks the option
+            options.add((Option) Option.class.getMethod("shared", String[].class).invoke(null, (Object) shared));
+        }
         if (accounts instanceof PlainJdbc.Table table) {
             if (call.get("spare") != null) options.add(Option.takeOverThrough(pool));
             return Jdbc.lockIn(table.connection(), names, rest::call, options.toArray(Option[]::new));
