@@ -55,13 +55,14 @@ foreach(store redis:HF_TEST_REDIS mysql:MARIADB_FOUND postgresql:POSTGRES_FOUND)
 endforeach()
 
 set(passwords ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/test_passwords.py)
+set(empty_password ${CMAKE_CURRENT_SOURCE_DIR}/test_passwords.py::test_an_empty_password_means_none)
 hf_test_command(NAME cli-passwords COMMAND ${passwords} TIMEOUT 240 ENV ${env})
 foreach(store redis:HF_TEST_REDIS mysql:MARIADB_FOUND postgresql:POSTGRES_FOUND etcd:HF_TEST_ETCD
               zookeeper:ZOOKEEPER_LIB)
   string(REGEX MATCH "(.*):(.*)" store ${store})
   if(${CMAKE_MATCH_2})
     hf_test_command(NAME cli-passwords-${CMAKE_MATCH_1}
-                    COMMAND with_store ${CMAKE_MATCH_1} env HF_STORE=@URL@ ${passwords} -k "wrong_separator or empty_password"
+                    COMMAND with_store ${CMAKE_MATCH_1} env HF_STORE=@URL@ ${passwords}::test_a_wrong_separator ${empty_password}
                     TIMEOUT 240 ENV ${env} LONG)
   endif()
 endforeach()
@@ -165,8 +166,9 @@ if(NOT HF_SANITIZE AND NOT HF_STATIC)
                   TIMEOUT 240 ENV ${env})
 endif()
 if(HF_TEST_REDIS AND NOT HF_SANITIZE AND NOT HF_STATIC)
-  hf_test_command(NAME cli-far-clock COMMAND with_store redis env HF_STORE=@URL@ ${pytest}
-                          ${CMAKE_CURRENT_SOURCE_DIR}/test_wrong_clock.py -k far_clock TIMEOUT 240 ENV ${env})
+  set(far_clock ${CMAKE_CURRENT_SOURCE_DIR}/test_wrong_clock.py::test_a_far_clock)
+  hf_test_command(NAME cli-far-clock COMMAND with_store redis env HF_STORE=@URL@ ${pytest} ${far_clock}_is_refused
+                          ${far_clock}_leaves_a_mark_that_outlasts_its_period TIMEOUT 240 ENV ${env})
 endif()
 hf_test_command(NAME cli-watching COMMAND ${pytest} ${watching} TIMEOUT 240 ENV ${env} GUARDS jobs)
 hf_test_command(NAME cli-records COMMAND ${pytest} ${records} TIMEOUT 240 ENV ${env})

@@ -79,6 +79,7 @@ def test_no_interruption_leaves_an_alias_guarded(bank, second, name):
 
     for _ in interruptions(lock):
         bank.db.rollback()
+        bank.db.set_autocommit(True)  # Django leaves it off if the end of atomic() is interrupted
         second.deposit()
 
 

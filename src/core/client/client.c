@@ -118,13 +118,3 @@ void hf__client_note_release(hf_client *client, const hf_request *release, int64
         until_us > client->lingers_until_us)
         client->lingers_until_us = until_us;
 }
-
-bool hf__client_takes_set(hf_client *client)
-{
-    if (!hf__client_can(client, HF_CAP_SETS) || !hf__client_overlaps_requests(client))
-        return false;
-    hf__client_lock(client);
-    bool has_room = hf__window_has_room(&client->window);
-    hf__client_unlock(client);
-    return has_room;
-}

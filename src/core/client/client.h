@@ -139,7 +139,4 @@ static inline bool hf__client_overlaps_requests(const hf_client *client)
     return !client->manual && !hf__client_can(client, HF_CAP_IN_CALL);
 }
 
-/* Whether the members of a set may share a message now (contract 36). Takes the mutex. */
-[[nodiscard]] bool hf__client_takes_set(hf_client *client);
-
 #endif

@@ -62,3 +62,13 @@ size_t hf__members_together(hf_lock *const members[], size_t count)
         size++;
     return size;
 }
+
+bool hf__client_takes_set(hf_client *client)
+{
+    if (!hf__client_can(client, HF_CAP_SETS) || !hf__client_overlaps_requests(client))
+        return false;
+    hf__client_lock(client);
+    bool has_room = hf__window_has_room(&client->window);
+    hf__client_unlock(client);
+    return has_room;
+}

@@ -76,6 +76,9 @@ void hf__lock_lost_clear(hf_lock *lock);
  * names. It is from 1 to HF_SET_MAX. Members of one name must be neighbours. */
 [[nodiscard]] size_t hf__members_together(hf_lock *const members[], size_t count);
 
+/* Whether the members of a set may share a message now (contract 36). Takes the mutex. */
+[[nodiscard]] bool hf__client_takes_set(hf_client *client);
+
 /* Returns the lease with which a grant begins. */
 int64_t hf__lock_lease_ms(const hf_lock *lock);
 

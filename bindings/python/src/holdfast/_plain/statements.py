@@ -13,7 +13,7 @@ from .._guards.django.open_transactions import OfDjango, has_django
 from .._guards.django.statements import wrap_all
 from .._guards.frameworks.open_transactions import Kind
 from .._guards.sql.statements import may_block
-from .._guards.sqlalchemy import events
+from .._guards.sqlalchemy import events, history
 from .._guards.sqlalchemy.open_transactions import OfSQLAlchemy
 from .keeping import Keeping
 from .transactions import Transaction
@@ -74,4 +74,4 @@ def _around_statement(
     return execute(sql, parameters, many, context)
 
 
-events.observers.append(partial(note_statement, kind=OfSQLAlchemy))
+history.observers.append(partial(note_statement, kind=OfSQLAlchemy))

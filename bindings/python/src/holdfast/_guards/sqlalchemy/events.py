@@ -3,13 +3,10 @@
 
 import sys
 import threading
-from collections.abc import Callable
 from typing import Any
 
 from ..frameworks import lock_blocks
 from . import bypass, history
-
-observers: list[Callable[[Any, str, object], None]] = []  # each gets a connection, its statement and the parameters
 
 _starting = threading.Lock()
 _is_listening = False
@@ -53,7 +50,7 @@ def listen_to_engines() -> None:
 
 def _before_statement(connection: Any, _cursor: object, sql: str, parameters: object, *_: object) -> None:
     lock_blocks.check_statement(connection, sql)
-    for observe in observers:
+    for observe in history.observers:
         observe(connection, sql, parameters)
     history.note_statement(connection, sql)
     bypass.announce(connection, sql)

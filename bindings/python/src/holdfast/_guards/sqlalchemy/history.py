@@ -6,6 +6,7 @@ MySQL does not tell an ordinary account whether its transaction has written or l
 
 import re
 import sys
+from collections.abc import Callable
 from types import FrameType
 from typing import Any, cast
 
@@ -16,6 +17,8 @@ _ATTRIBUTE = "_holdfast_history"
 _CONNECTIONS = "sqlalchemy.engine.base"
 _PLAIN_WRITES = re.compile(r"\s*(?:INSERT|UPDATE|DELETE|REPLACE)\b", re.I)
 SET_UP = "call holdfast.setup_sqlalchemy() once at the program's start, before its first query"
+
+observers: list[Callable[[Any, str, object], None]] = []  # each gets a connection, its statement and the parameters
 
 
 class History:

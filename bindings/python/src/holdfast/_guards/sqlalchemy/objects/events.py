@@ -7,7 +7,7 @@ from sqlalchemy import event
 from sqlalchemy.orm import Mapper, QueryableAttribute, Session
 
 from ...._native import steady_ns
-from ..events import observers
+from ..history import observers
 from . import early_checks, filters, origins, outdated, own_sql, reloads, renewing, replaced, row_locks, values
 
 
