@@ -23,7 +23,7 @@ def test_a_slow_run_neither_swallows_nor_overlaps_the_next_period(sandbox):
     note = "echo $HOLDFAST_PERIOD >>periods"
     slow = sandbox.hold("n", "--every", "500ms", subcommand="once", script=f"{AWAIT_GO}; {note}")
     time.sleep(0.6)
-    following = sandbox.start("once", "--every", "500ms", "n", "-c", note)
+    following = sandbox.start("once", "--every", "500ms", "-w", "60", "n", "-c", note)
     sandbox.await_waiter("n")
     sandbox.touch("go")
     assert (sandbox.wait(slow), sandbox.wait(following)) == (0, 0)
