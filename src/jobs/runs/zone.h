@@ -6,7 +6,7 @@
  * The caller reads that record while it holds the job's name, because a new job's first callers may start together. A
  * late call may have met the record before (edit.h).
  *
- * A length is checked only if its zone is $CRON_TZ, which clients up to 0.10 ignore. Its labels are local times, so the
+ * A length is checked only if its zone is $CRON_TZ, which another caller may lack. Its labels are local times, so the
  * caller may find its label done by a run of another period. It therefore reads the record before it claims its period.
  *
  * These functions run under the mutex.

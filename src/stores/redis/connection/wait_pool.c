@@ -18,7 +18,7 @@ struct hf__wait_pool {
     pthread_mutex_t         mutex; /* guards the fields below */
     bool                    closing;
     size_t                  count;
-    hf__wait_lane           lanes[POOL_MAX];
+    hf__wait_entry          entries[POOL_MAX];
 };
 
 int hf__wait_pool_open(hf__wait_pool **made, const hf__redis_config *config, hf__endpoint *endpoint,
@@ -37,7 +37,7 @@ int hf__wait_pool_open(hf__wait_pool **made, const hf__redis_config *config, hf_
     return HF_OK;
 }
 
-/* Runs without the mutex, because completions may ask for a lane. No lane is added any more. */
+/* Runs without the mutex, because completions may ask for an entry. No entry is added any more. */
 void hf__wait_pool_shutdown(hf__wait_pool *pool)
 {
     if (pool == NULL)
@@ -46,7 +46,7 @@ void hf__wait_pool_shutdown(hf__wait_pool *pool)
     pool->closing = true;
     pthread_mutex_unlock(&pool->mutex);
     for (size_t i = 0; i < pool->count; i++)
-        hf__multiplexer_shutdown(pool->lanes[i].mux);
+        hf__multiplexer_shutdown(pool->entries[i].mux);
 }
 
 void hf__wait_pool_close(hf__wait_pool *pool)
@@ -54,60 +54,60 @@ void hf__wait_pool_close(hf__wait_pool *pool)
     if (pool == NULL)
         return;
     for (size_t i = 0; i < pool->count; i++)
-        hf__multiplexer_free(pool->lanes[i].mux);
+        hf__multiplexer_free(pool->entries[i].mux);
     pthread_mutex_destroy(&pool->mutex);
     free(pool);
 }
 
-/* Returns the first idle lane, or else the one with the oldest batch. The caller holds the mutex. */
-static hf__wait_lane *best_lane(hf__wait_pool *pool)
+/* Returns the first idle entry, or else the one with the oldest batch. The caller holds the mutex. */
+static hf__wait_entry *best_entry(hf__wait_pool *pool)
 {
-    hf__wait_lane *best = NULL;
+    hf__wait_entry *best = NULL;
 
-    for (hf__wait_lane *lane = pool->lanes; lane < pool->lanes + pool->count; lane++) {
-        if (atomic_load(&lane->users) == 0)
-            return lane;
-        if (best == NULL || atomic_load(&lane->begun_us) < atomic_load(&best->begun_us))
-            best = lane;
+    for (hf__wait_entry *entry = pool->entries; entry < pool->entries + pool->count; entry++) {
+        if (atomic_load(&entry->users) == 0)
+            return entry;
+        if (best == NULL || atomic_load(&entry->begun_us) < atomic_load(&best->begun_us))
+            best = entry;
     }
     return best;
 }
 
 /* Returns NULL if the pool cannot grow. The caller holds the mutex. */
-static hf__wait_lane *add_lane(hf__wait_pool *pool)
+static hf__wait_entry *add_entry(hf__wait_pool *pool)
 {
     hf__multiplexer *mux;
 
     if (pool->count == POOL_MAX || pool->closing ||
         hf__multiplexer_new_lazy(&mux, pool->config, pool->endpoint, pool->env, pool->loop, NULL) != HF_OK)
         return NULL;
-    pool->lanes[pool->count] =
-        (hf__wait_lane){.mux = mux, .config = pool->config, .endpoint = pool->endpoint, .begun_us = hf__now_us()};
-    return &pool->lanes[pool->count++];
+    pool->entries[pool->count] =
+        (hf__wait_entry){.mux = mux, .config = pool->config, .endpoint = pool->endpoint, .begun_us = hf__now_us()};
+    return &pool->entries[pool->count++];
 }
 
-hf__wait_lane *hf__wait_pool_get(hf__wait_pool *pool)
+hf__wait_entry *hf__wait_pool_get(hf__wait_pool *pool)
 {
     pthread_mutex_lock(&pool->mutex);
-    hf__wait_lane *lane = best_lane(pool);
-    hf__wait_lane *added = lane == NULL || atomic_load(&lane->users) > 0 ? add_lane(pool) : NULL;
+    hf__wait_entry *entry = best_entry(pool);
+    hf__wait_entry *added = entry == NULL || atomic_load(&entry->users) > 0 ? add_entry(pool) : NULL;
     if (added != NULL)
-        lane = added;
-    if (lane != NULL)
-        atomic_fetch_add(&lane->users, 1);
+        entry = added;
+    if (entry != NULL)
+        atomic_fetch_add(&entry->users, 1);
     pthread_mutex_unlock(&pool->mutex);
-    return lane;
+    return entry;
 }
 
-void hf__wait_lane_begin_batch(hf__wait_lane *lane)
+void hf__wait_entry_begin_batch(hf__wait_entry *entry)
 {
-    atomic_fetch_add(&lane->users, 1);
-    atomic_store(&lane->begun_us, hf__now_us());
+    atomic_fetch_add(&entry->users, 1);
+    atomic_store(&entry->begun_us, hf__now_us());
 }
 
-void hf__wait_lane_put(hf__wait_lane *lane)
+void hf__wait_entry_put(hf__wait_entry *entry)
 {
-    atomic_fetch_sub(&lane->users, 1);
+    atomic_fetch_sub(&entry->users, 1);
 }
 
 void hf__wait_pool_switch_server(hf__wait_pool *pool, const hf_error *cause)
@@ -116,6 +116,6 @@ void hf__wait_pool_switch_server(hf__wait_pool *pool, const hf_error *cause)
         return;
     pthread_mutex_lock(&pool->mutex);
     for (size_t i = 0; i < pool->count; i++)
-        hf__multiplexer_switch_server(pool->lanes[i].mux, cause);
+        hf__multiplexer_switch_server(pool->entries[i].mux, cause);
     pthread_mutex_unlock(&pool->mutex);
 }

@@ -49,7 +49,7 @@ bool hf__confirm_is_needed(const hf__operation *op)
 
 static void confirm_free(hf__confirm *confirm)
 {
-    hf__wait_lane_put(confirm->member.lane);
+    hf__wait_entry_put(confirm->member.entry);
     confirm->store->router->ops->unref(confirm->node);
     free(confirm);
 }
@@ -143,7 +143,7 @@ static void fail(hf__confirm *confirm, const char *fate)
     char                    address[160];
 
     memset(&request->verdict, 0, sizeof request->verdict);
-    hf__multiplexer_address(confirm->member.lane->mux, address, sizeof address);
+    hf__multiplexer_address(confirm->member.entry->mux, address, sizeof address);
     if (outcome->err.status != HF_OK)
         request->status = hf__fail(&request->err, outcome->err.status, "%s by %s, but not confirmed by replicas: %s",
                                    what, address, outcome->err.text);
@@ -244,7 +244,7 @@ bool hf__confirm_on_reply(hf__confirm *confirm)
     bool              written = request->status == HF_OK && (request->verdict.answer == HF_GRANTED ||
                                                 request->verdict.answer == HF_MARKED || request->verdict.found);
 
-    confirm->generation = hf__multiplexer_generation(confirm->member.lane->mux);
+    confirm->generation = hf__multiplexer_generation(confirm->member.entry->mux);
     hf__request_set_unconfirmed(confirm->op->request, written);
     if (!written)
         confirm->op = NULL;
@@ -284,14 +284,14 @@ static void on_join(hf__wait_member *member)
 
 static hf__confirm *confirm_new(hf__operation *op, void (*complete)(hf__operation *op))
 {
-    hf__confirm   *confirm = calloc(1, sizeof *confirm);
-    hf__wait_lane *lane = confirm != NULL ? hf__wait_pool_get(op->routed.node->wait_pool) : NULL;
+    hf__confirm    *confirm = calloc(1, sizeof *confirm);
+    hf__wait_entry *entry = confirm != NULL ? hf__wait_pool_get(op->routed.node->wait_pool) : NULL;
 
-    if (lane == NULL) {
+    if (entry == NULL) {
         free(confirm);
         return NULL;
     }
-    confirm->member = (hf__wait_member){.lane = lane, .on_join = on_join, .on_outcome = on_outcome};
+    confirm->member = (hf__wait_member){.entry = entry, .on_join = on_join, .on_outcome = on_outcome};
     confirm->op = op;
     confirm->complete = complete;
     confirm->store = op->store;
@@ -306,5 +306,5 @@ hf__multiplexer *hf__confirm_prepare(hf__operation *op, void (*complete)(hf__ope
         return NULL;
     atomic_store(&op->confirm->pending, 1);
     hf__wait_batch_enlist(&op->routed.command, &op->confirm->member);
-    return op->wait_mux = op->confirm->member.lane->mux;
+    return op->wait_mux = op->confirm->member.entry->mux;
 }

@@ -18,7 +18,7 @@
     "replicas=0 if there are none"
 
 typedef struct wait_batch {
-    hf__wait_lane   *lane;
+    hf__wait_entry  *entry;
     hf__wait_member *members; /* NULL once they have their outcome */
     hf__command      census, wait;
     char             census_text[HF__RESP_SHORT], wait_text[HF__RESP_SHORT];
@@ -41,7 +41,7 @@ static void report(wait_batch *batch, const hf__wait_outcome *outcome)
 static void conclude(wait_batch *batch)
 {
     hf__wait_outcome *outcome = &batch->outcome;
-    hf__replicas     *replicas = &batch->lane->endpoint->replicas;
+    hf__replicas     *replicas = &batch->entry->endpoint->replicas;
 
     if (outcome->err.status == HF_OK)
         outcome->err = batch->wait_err;
@@ -59,7 +59,7 @@ static void count_reply(wait_batch *batch)
 {
     if (atomic_fetch_sub(&batch->pending, 1) > 1)
         return;
-    hf__wait_lane_put(batch->lane); /* first, so that a member's next command finds the lane idle */
+    hf__wait_entry_put(batch->entry); /* first, so that a member's next command finds the entry idle */
     if (batch->members != nullptr)
         conclude(batch);
     free(batch);
@@ -75,7 +75,7 @@ static hf__census read_census(const wait_batch *batch, const redisReply *reply)
 
 static void take_census(wait_batch *batch, const redisReply *reply)
 {
-    hf__multiplexer  *mux = batch->lane->mux;
+    hf__multiplexer  *mux = batch->entry->mux;
     hf__wait_outcome *outcome = &batch->outcome;
     char              address[160];
 
@@ -84,7 +84,7 @@ static void take_census(wait_batch *batch, const redisReply *reply)
         hf__multiplexer_reconnect(mux, "takes no writes (READONLY)");
         hf__fail(&outcome->err, HF_EUNREACHABLE, "the server has become a replica");
     } else if (outcome->census.is_known) {
-        hf__replicas_note(&batch->lane->endpoint->replicas, &outcome->census);
+        hf__replicas_note(&batch->entry->endpoint->replicas, &outcome->census);
     } else if (reply->type != REDIS_REPLY_ERROR || hf__reply_error(mux, reply, &outcome->err) == HF_EREFUSED) {
         hf__fail(&outcome->err, HF_EREFUSED, "%s does not say whether it has replicas" OR_GIVE_THE_NUMBER,
                  hf__multiplexer_address(mux, address, sizeof address));
@@ -103,9 +103,9 @@ static void census_done(hf__command *command, redisReply *reply, const hf_error 
     freeReplyObject(reply);
     if (batch->outcome.err.status == HF_OK && batch->outcome.census.online == 0)
         report(batch, &(hf__wait_outcome){.census = batch->outcome.census,
-                                          .generation = hf__multiplexer_generation(batch->lane->mux)});
+                                          .generation = hf__multiplexer_generation(batch->entry->mux)});
     else if (batch->outcome.asked == 0)
-        batch->outcome.generation = hf__multiplexer_generation(batch->lane->mux);
+        batch->outcome.generation = hf__multiplexer_generation(batch->entry->mux);
     count_reply(batch);
 }
 
@@ -113,7 +113,7 @@ static void census_done(hf__command *command, redisReply *reply, const hf_error 
 
 static void fail_wait(wait_batch *batch, const redisReply *reply)
 {
-    hf__multiplexer *mux = batch->lane->mux;
+    hf__multiplexer *mux = batch->entry->mux;
 
     if (reply->type != REDIS_REPLY_ERROR)
         hf__reply_unexpected(mux, &batch->wait_err);
@@ -127,7 +127,7 @@ static void wait_done(hf__command *command, redisReply *reply, const hf_error *e
 {
     wait_batch *batch = command->owner;
 
-    batch->outcome.generation = hf__multiplexer_generation(batch->lane->mux);
+    batch->outcome.generation = hf__multiplexer_generation(batch->entry->mux);
     if (reply == nullptr)
         batch->wait_err = *err;
     else if (reply->type == REDIS_REPLY_INTEGER)
@@ -186,20 +186,20 @@ static hf__command *wait_command(wait_batch *batch)
 
 static hf__command *end_batch(hf__command *commands, const hf__server_info *server)
 {
-    hf__wait_lane *lane = ((hf__wait_member *)commands->batch_member)->lane;
-    hf__replicas  *replicas = &lane->endpoint->replicas;
-    bool           takes_census = lane->config->replicas == HF__REPLICAS_REPORTED;
-    wait_batch    *batch = calloc(1, sizeof *batch);
-    hf__command   *end = nullptr, *last;
+    hf__wait_entry *entry = ((hf__wait_member *)commands->batch_member)->entry;
+    hf__replicas   *replicas = &entry->endpoint->replicas;
+    bool            takes_census = entry->config->replicas == HF__REPLICAS_REPORTED;
+    wait_batch     *batch = calloc(1, sizeof *batch);
+    hf__command    *end = nullptr, *last;
 
     if (batch == nullptr)
         return nullptr;
-    batch->lane = lane;
+    batch->entry = entry;
     batch->confirmed_offset = atomic_load(&replicas->confirmed_offset);
-    batch->outcome.asked = takes_census ? atomic_load(&replicas->awaited) : lane->config->replicas;
+    batch->outcome.asked = takes_census ? atomic_load(&replicas->awaited) : entry->config->replicas;
     batch->outcome.wait_ms = INT64_MAX;
     batch->outcome.deadline_us = HF_NEVER_US;
-    hf__wait_lane_begin_batch(lane);
+    hf__wait_entry_begin_batch(entry);
     add_members(batch, commands);
     if (batch->outcome.asked > 0)
         end = wait_command(batch);

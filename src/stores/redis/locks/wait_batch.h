@@ -27,9 +27,9 @@ typedef struct hf__wait_outcome {
 
 typedef struct hf__wait_member hf__wait_member;
 struct hf__wait_member {
-    hf__wait_lane *lane;
-    int            at_least; /* WAIT asks for no fewer replicas */
-    int64_t        limit_ms; /* and waits no longer */
+    hf__wait_entry *entry;
+    int             at_least; /* WAIT asks for no fewer replicas */
+    int64_t         limit_ms; /* and waits no longer */
 
     void (*on_join)(hf__wait_member *member); /* called under the multiplexer's mutex */
     void (*on_outcome)(hf__wait_member *member, const hf__wait_outcome *outcome); /* follows each on_join() */

@@ -41,18 +41,18 @@ bool hf__node_confirms(const hf__node *node, const hf__redis_config *config)
     return atomic_load(&replicas->are_connected) || atomic_load(&replicas->are_hidden);
 }
 
-/* The lane does not count as busy, or the first acquire would open a second connection. */
+/* The entry does not count as busy, or the first acquire would open a second connection. */
 hf__multiplexer *hf__node_first_wait_mux(hf__node *node, const hf__redis_config *config)
 {
-    hf__wait_lane *lane = hf__node_confirms(node, config) ? hf__wait_pool_get(node->wait_pool) : NULL;
+    hf__wait_entry *entry = hf__node_confirms(node, config) ? hf__wait_pool_get(node->wait_pool) : NULL;
 
-    if (lane == NULL)
+    if (entry == NULL)
         return NULL;
-    hf__wait_lane_put(lane);
-    return lane->mux;
+    hf__wait_entry_put(entry);
+    return entry->mux;
 }
 
-/* An unconfirmed grant is released through the main multiplexer, and then returns its lane. The pool therefore
+/* An unconfirmed grant is released through the main multiplexer, and then returns its entry. The pool therefore
  * shuts down before that multiplexer does, and is freed later. */
 void hf__node_shutdown(hf__node *node)
 {
