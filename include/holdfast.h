@@ -221,10 +221,7 @@ typedef struct hf_client_options {
 } hf_client_options;
 
 #define HF_CLIENT_OPTIONS(...) HF_MAKE_OPTIONS_(hf_client_options, __VA_ARGS__)
-#define HF_CLIENT_OPTIONS_INIT                                                                                         \
-    {                                                                                                                  \
-        sizeof(hf_client_options), NULL, 0, 0, 0, 0, 0, NULL, 0                                                        \
-    }
+#define HF_CLIENT_OPTIONS_INIT {sizeof(hf_client_options), NULL, 0, 0, 0, 0, 0, NULL, 0}
 
 /*
  * Opens a client of the store at `url`. The schemes that this build knows are in hf_schemes(). NULL or "" stands for
@@ -324,10 +321,7 @@ typedef struct hf_options {
 } hf_options;
 
 #define HF_OPTIONS(...) HF_MAKE_OPTIONS_(hf_options, __VA_ARGS__)
-#define HF_OPTIONS_INIT                                                                                                \
-    {                                                                                                                  \
-        sizeof(hf_options), false, 0, 0, 0, 0, 0, 0, NULL, NULL, NULL, 0                                               \
-    }
+#define HF_OPTIONS_INIT {sizeof(hf_options), false, 0, 0, 0, 0, 0, 0, NULL, NULL, NULL, 0}
 
 #define HF_LEASE_MIN_MS INT64_C(100)
 #define HF_LEASE_MAX_MS INT64_C(31622400000) /* 366 days */
@@ -540,10 +534,7 @@ typedef struct hf_stop {
     int requested; /* private */
 } hf_stop;
 
-#define HF_STOP_INIT                                                                                                   \
-    {                                                                                                                  \
-        0                                                                                                              \
-    }
+#define HF_STOP_INIT {0}
 
 /*
  * These three are async-signal-safe, never block, keep errno, and accept NULL. A request lasts until the reset, so a
@@ -583,10 +574,7 @@ typedef struct hf_once_options {
 } hf_once_options;
 
 #define HF_ONCE_OPTIONS(...) HF_MAKE_OPTIONS_(hf_once_options, __VA_ARGS__)
-#define HF_ONCE_OPTIONS_INIT                                                                                           \
-    {                                                                                                                  \
-        sizeof(hf_once_options), 0, 0, NULL, 0, NULL, NULL, 0, 0, NULL, NULL                                           \
-    }
+#define HF_ONCE_OPTIONS_INIT {sizeof(hf_once_options), 0, 0, NULL, 0, NULL, NULL, 0, 0, NULL, NULL}
 
 /*
  * Creates a handle for work that is to be done once. It is a mutex, owned by the handle, whose name can carry a mark.
@@ -726,10 +714,7 @@ typedef struct hf_latch_options {
 } hf_latch_options;
 
 #define HF_LATCH_OPTIONS(...) HF_MAKE_OPTIONS_(hf_latch_options, __VA_ARGS__)
-#define HF_LATCH_OPTIONS_INIT                                                                                          \
-    {                                                                                                                  \
-        sizeof(hf_latch_options), 0, NULL, NULL, 0, 0, NULL, NULL, false                                               \
-    }
+#define HF_LATCH_OPTIONS_INIT {sizeof(hf_latch_options), 0, NULL, NULL, 0, 0, NULL, NULL, false}
 
 /* A mark whose note begins with this is done, but its output is incomplete. A latch counts it as given up. */
 #define HF_LOST_OUTPUT_NOTE "holdfast lost output: "

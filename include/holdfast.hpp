@@ -226,10 +226,7 @@ class handle
             static_cast<void>(std::fprintf(stderr, "holdfast: %s\n", failure.what()));
     }
 
-    void reset() noexcept
-    {
-        state_.reset();
-    }
+    void reset() noexcept { state_.reset(); }
 
   private:
     struct state {
@@ -534,8 +531,8 @@ class once : private detail::source
     // A std::string would take `false` or an error's number for one character, and the work would count as done.
     template <class Value> static std::string to_result(Value &&value)
     {
-        static_assert((std::is_convertible_v<Value, std::string> ||
-                       std::is_convertible_v<Value, std::string_view>)&&!std::is_null_pointer_v<std::decay_t<Value>>,
+        static_assert((std::is_convertible_v<Value, std::string> || std::is_convertible_v<Value, std::string_view>) &&
+                          !std::is_null_pointer_v<std::decay_t<Value>>,
                       "the work returns a string or nothing; to fail, it throws; for a number, use std::to_string()");
         if constexpr (std::is_pointer_v<std::remove_reference_t<Value>>) {
             if (value == nullptr)

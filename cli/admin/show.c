@@ -157,9 +157,9 @@ static void add_leftovers_row(const hf_holder *holder, void *arg)
 {
     struct listing *listing = arg;
     char           *cells[COUNT(leftovers_keys)] = {
-                  cell_text(holder->host, strnlen(holder->host, sizeof(holder->host)), true),
-                  cell_positive(holder->pid),
-                  cell_text(holder->note, strnlen(holder->note, sizeof(holder->note)), true),
+        cell_text(holder->host, strnlen(holder->host, sizeof(holder->host)), true),
+        cell_positive(holder->pid),
+        cell_text(holder->note, strnlen(holder->note, sizeof(holder->note)), true),
     };
 
     table_row(&listing->leftovers, cells);

@@ -354,8 +354,8 @@ static int bench_store(struct bench *bench, const struct plan *plan)
     hf_error err;
     bool     removed = secret_was_removed(plan->url);
     int      status = hf_open(
-             &bench->client, plan->url,
-             HF_CLIENT_OPTIONS(.watchdog_ms = bench_watchdog_ms(bench), .server_timeout_ms = plan->timeout_ms), &err);
+        &bench->client, plan->url,
+        HF_CLIENT_OPTIONS(.watchdog_ms = bench_watchdog_ms(bench), .server_timeout_ms = plan->timeout_ms), &err);
 
     secret_wipe_environment();
     if (status != HF_OK)

@@ -116,11 +116,11 @@ static void sum_claims(const struct inventory *inventory, struct lock *lock)
         const hf_entry *claim = &lock->claims[i];
         int64_t         age_ms = inventory_age_ms(inventory, &claim->holder);
         struct usage    one = {
-               .held = claim->held,
-               .waiting = !claim->held,
-               .detached = claim->detached,
-               .holder_age_ms = claim->held ? age_ms : AGE_UNKNOWN,
-               .waiter_age_ms = claim->held ? AGE_UNKNOWN : age_ms,
+            .held = claim->held,
+            .waiting = !claim->held,
+            .detached = claim->detached,
+            .holder_age_ms = claim->held ? age_ms : AGE_UNKNOWN,
+            .waiter_age_ms = claim->held ? AGE_UNKNOWN : age_ms,
         };
 
         if (claim->held && (lock->usage.held == 0 || age_ms > lock->usage.holder_age_ms))

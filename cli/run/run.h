@@ -42,9 +42,7 @@ struct run {
 };
 
 #define RUN_INIT                                                                                                       \
-    {                                                                                                                  \
-        .guardian.socket = -1, .terminal.fd = -1, .signals.fd = -1, .probe_fd = -1, .loan = -1, .lender = LENDER_INIT  \
-    }
+    {.guardian.socket = -1, .terminal.fd = -1, .signals.fd = -1, .probe_fd = -1, .loan = -1, .lender = LENDER_INIT}
 
 /* How the command, or the wait, ended. */
 struct outcome {

@@ -73,10 +73,7 @@ typedef struct hf_scan_options {
 } hf_scan_options;
 
 #define HF_SCAN_OPTIONS(...) HF_MAKE_OPTIONS_(hf_scan_options, __VA_ARGS__)
-#define HF_SCAN_OPTIONS_INIT                                                                                           \
-    {                                                                                                                  \
-        sizeof(hf_scan_options), NULL, NULL, NULL                                                                      \
-    }
+#define HF_SCAN_OPTIONS_INIT {sizeof(hf_scan_options), NULL, NULL, NULL}
 
 /* Like hf_list() and hf_list_marks() without a name, for a part of the store. `options` may be NULL. */
 HF_API int hf_scan(hf_client *client, const hf_scan_options *options, hf_entry_fn *each, void *arg, hf_error *err);

@@ -99,10 +99,7 @@ typedef struct hf_tx_options {
 } hf_tx_options;
 
 #define HF_TX_OPTIONS(...) HF_MAKE_OPTIONS_(hf_tx_options, __VA_ARGS__)
-#define HF_TX_OPTIONS_INIT                                                                                             \
-    {                                                                                                                  \
-        sizeof(hf_tx_options), 0, NULL, NULL, 0, 0, NULL, NULL, 0, NULL, NULL, NULL                                    \
-    }
+#define HF_TX_OPTIONS_INIT {sizeof(hf_tx_options), 0, NULL, NULL, 0, 0, NULL, NULL, 0, NULL, NULL, NULL}
 
 /* All callers of a key get the same result. A JSON string, as Python and Node store text, comes as its plain text. */
 typedef struct hf_outcome {
@@ -113,10 +110,7 @@ typedef struct hf_outcome {
     size_t   result_len;
 } hf_outcome;
 
-#define HF_OUTCOME_INIT                                                                                                \
-    {                                                                                                                  \
-        sizeof(hf_outcome), false, false, NULL, 0                                                                      \
-    }
+#define HF_OUTCOME_INIT {sizeof(hf_outcome), false, false, NULL, 0}
 
 /*
  * Locks all the names, begins a transaction on `db`, guards it, runs work(tx, arg), commits, and releases the locks. It
@@ -164,10 +158,7 @@ typedef struct hf_install_options {
 } hf_install_options;
 
 #define HF_INSTALL_OPTIONS(...) HF_MAKE_OPTIONS_(hf_install_options, __VA_ARGS__)
-#define HF_INSTALL_OPTIONS_INIT                                                                                        \
-    {                                                                                                                  \
-        sizeof(hf_install_options), 0                                                                                  \
-    }
+#define HF_INSTALL_OPTIONS_INIT {sizeof(hf_install_options), 0}
 
 /* Like hf_install_guards(). `options` may be NULL. With take_over_ms, a waiter also ends the silent holder of a
  * transaction lock, even a healthy one. SQLite has no take-over (docs/operation/take-over.md). */
@@ -186,10 +177,7 @@ typedef struct hf_lock_in_options {
 } hf_lock_in_options;
 
 #define HF_LOCK_IN_OPTIONS(...) HF_MAKE_OPTIONS_(hf_lock_in_options, __VA_ARGS__)
-#define HF_LOCK_IN_OPTIONS_INIT                                                                                        \
-    {                                                                                                                  \
-        sizeof(hf_lock_in_options), NULL, NULL, {NULL, NULL}, NULL, 0                                                  \
-    }
+#define HF_LOCK_IN_OPTIONS_INIT {sizeof(hf_lock_in_options), NULL, NULL, {NULL, NULL}, NULL, 0}
 
 /*
  * Locks the names until the open transaction of `db` ends. The call neither begins, commits nor rolls back. A

@@ -194,7 +194,7 @@ static void no_callback_after_the_release_of_a_nested_handle(void **state)
     loss_record outer_loss = {0}, inner_loss = {0};
     hf_client  *client = open_client();
     hf_options  options = {
-         .size = sizeof(options), .lease_ms = SHORT_LEASE_MS, .lost = lost_busy, .lost_arg = &outer_loss};
+        .size = sizeof(options), .lease_ms = SHORT_LEASE_MS, .lost = lost_busy, .lost_arg = &outer_loss};
     hf_lock *outer = must_mutex(client, "nested-lost", &options);
     hf_lock *inner = must_mutex(client, "nested-lost", HF_OPTIONS(.lost = record_loss, .lost_arg = &inner_loss));
 

@@ -97,20 +97,14 @@ typedef struct pair_case {
     int (*probe)(hf_client *client, hf_error *err);
 } pair_case;
 
-#define PAIR_CASE(run, probe)                                                                                          \
-    {                                                                                                                  \
-#run, run_pair_case, NULL, NULL, (&(pair_case){run, probe})                                                    \
-    }
+#define PAIR_CASE(run, probe) {#run, run_pair_case, NULL, NULL, (&(pair_case){run, probe})}
 
 /* A case that needs a fair lock or a semaphore. On Redlock it checks the refusal of both instead. */
 typedef struct queue_case {
     CMUnitTestFunction run;
 } queue_case;
 
-#define QUEUE_CASE(run)                                                                                                \
-    {                                                                                                                  \
-#run, run_queue_case, NULL, NULL, (&(queue_case){run})                                                         \
-    }
+#define QUEUE_CASE(run) {#run, run_queue_case, NULL, NULL, (&(queue_case){run})}
 
 void run_pair_case(void **state);
 void run_queue_case(void **state);

@@ -38,7 +38,7 @@ static void receive(hf_request *request)
 {
     int64_t now_us = hf__now_us(), from_us = server.busy_until_us > now_us ? server.busy_until_us : now_us;
     bool    stuck = server.stuck != NULL && request->verb != HF_VERB_RENEW &&
-                 strncmp(request->claim->name, server.stuck, strlen(server.stuck)) == 0;
+                    strncmp(request->claim->name, server.stuck, strlen(server.stuck)) == 0;
 
     assert_true(server.count < SENT_MAX);
     server.busy_until_us = hf__after_ms(from_us, server.work_ms);

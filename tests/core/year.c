@@ -164,12 +164,12 @@ static void each_day_has_one_success(void **state)
     (void)state;
     static const hf__clock clock = {true_us, host_us};
     static const schedule  schedules[] = {
-         {"cron at 00:00, clocks 3 min apart", 0, false, {90, 0, -90}, false},
-         {"cron at 01:30, near midnight in UTC", 90, false, {90, 0, -90}, false},
-         {"cron at 02:30, skipped once, repeated once", 150, false, {90, 0, -90}, false},
-         {"cron at 23:59", 1439, false, {90, 0, -90}, false},
-         {"one trigger at 00:00, clocks off by 5 s", 0, true, {5, 0, -5}, false},
-         {"control: cron at 00:00 with a keep of 12 h", 0, false, {90, 0, -90}, true},
+        {"cron at 00:00, clocks 3 min apart", 0, false, {90, 0, -90}, false},
+        {"cron at 01:30, near midnight in UTC", 90, false, {90, 0, -90}, false},
+        {"cron at 02:30, skipped once, repeated once", 150, false, {90, 0, -90}, false},
+        {"cron at 23:59", 1439, false, {90, 0, -90}, false},
+        {"one trigger at 00:00, clocks off by 5 s", 0, true, {5, 0, -5}, false},
+        {"control: cron at 00:00 with a keep of 12 h", 0, false, {90, 0, -90}, true},
     };
 
     setenv("TZ", "Europe/Berlin", 1);

@@ -117,7 +117,7 @@ static void receive(nfds_t from, int64_t delay_ns)
     _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof arrival)];
     struct iovec                  data = {p->bytes, sizeof p->bytes};
     struct msghdr                 message = {
-                        .msg_iov = &data, .msg_iovlen = 1, .msg_control = control, .msg_controllen = sizeof control};
+        .msg_iov = &data, .msg_iovlen = 1, .msg_control = control, .msg_controllen = sizeof control};
 
     p->len = recvmsg(sockets[from], &message, 0);
     if (p->len <= 0)

@@ -192,8 +192,8 @@ static bool read_policy(struct run_options *options)
     return invalid_value("--on-loss", optarg, "term, kill, stop or ignore");
 }
 
-static const char *const signal_names[32] = {
-    [SIGHUP] = "HUP", [SIGINT] = "INT", [SIGQUIT] = "QUIT", [SIGTERM] = "TERM", [SIGUSR1] = "USR1", [SIGUSR2] = "USR2"};
+static const char *const signal_names[32] = {[SIGHUP] = "HUP",   [SIGINT] = "INT",   [SIGQUIT] = "QUIT",
+                                             [SIGTERM] = "TERM", [SIGUSR1] = "USR1", [SIGUSR2] = "USR2"};
 
 const char *options_signal_name(int number)
 {

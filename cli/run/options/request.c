@@ -40,7 +40,7 @@ static int refill_standard_input(const struct request *request)
     int  fd = memfd_create("holdfast-request", MFD_CLOEXEC);
     bool done = fd >= 0 && pwrite(fd, request->bytes, request->length, 0) == (ssize_t)request->length &&
                 dup2(fd, STDIN_FILENO) >= 0;
-    int code = done ? -1 : log_errno("cannot pass the request on to the command");
+    int  code = done ? -1 : log_errno("cannot pass the request on to the command");
 
     if (fd >= 0)
         close(fd);

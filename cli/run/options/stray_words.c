@@ -53,8 +53,8 @@ static int refuse(const struct run_options *options, const char *finding)
     char *word = text_escape(options->argv[0], strlen(options->argv[0]));
     int   code = log_usage("once",
                            "'%s' would be the NAME and '%s' the COMMAND, but that is %s; put options before NAME, give "
-                             "each one value (repeat --after for each work), and put -- between NAME and COMMAND",
-                         name != NULL ? name : "?", word != NULL ? word : "?", finding);
+                           "each one value (repeat --after for each work), and put -- between NAME and COMMAND",
+                           name != NULL ? name : "?", word != NULL ? word : "?", finding);
 
     free(name);
     free(word);

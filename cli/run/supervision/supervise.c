@@ -183,7 +183,7 @@ static void handle_loss(struct supervisor *supervisor)
     const struct guardian_plan *plan = &supervisor->run->plan;
     int64_t                     last = last_us(supervisor->run);
     int64_t                     grace = plan->policy == LOSS_TERM ? plan->grace_us : 0,
-            grace_end_us = clock_now_us() + grace + plan->margin_us;
+                                grace_end_us = clock_now_us() + grace + plan->margin_us;
 
     supervisor->lost = true;
     supervisor->force_us = grace_end_us < last ? grace_end_us : last;
@@ -396,9 +396,9 @@ void run_supervise(struct run *run, struct outcome *outcome)
 {
     struct supervisor supervisor = {.run = run, .outcome = outcome, .drain.run = run};
     struct pollfd     fds[FD_NUMBERS + COMPANION_WEIGHT_MAX] = {
-            [FD_GUARDIAN] = {run->guardian.socket, POLLIN, 0},
-            [FD_SIGNALS] = {run->signals.fd, POLLIN, 0},
-            [FD_LOST] = {run->borrowed ? run->loan : hf_lost_fd(run->lock), POLLIN, 0},
+        [FD_GUARDIAN] = {run->guardian.socket, POLLIN, 0},
+        [FD_SIGNALS] = {run->signals.fd, POLLIN, 0},
+        [FD_LOST] = {run->borrowed ? run->loan : hf_lost_fd(run->lock), POLLIN, 0},
     };
 
     for (int i = 0; i < run->numbers.count; i++)

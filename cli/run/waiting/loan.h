@@ -21,10 +21,7 @@ struct lender {
     size_t count;
 };
 
-#define LENDER_INIT                                                                                                    \
-    {                                                                                                                  \
-        .listener = -1, .events = -1                                                                                   \
-    }
+#define LENDER_INIT {.listener = -1, .events = -1}
 
 /* After a failure this run lends nothing. */
 void lender_open(struct lender *lender);

@@ -92,7 +92,7 @@ void db_commit(struct db *db)
     db->driver->execute(db->handle, "COMMIT");
 }
 
-char (*db_rows_add(struct db_rows *rows, int columns))[DB_CELL]
+db_cell *db_rows_add(struct db_rows *rows, int columns)
 {
     size_t at = (size_t)rows->count * (size_t)columns;
     rows->columns = columns;

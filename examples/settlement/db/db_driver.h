@@ -11,14 +11,16 @@
 #define DB_COLUMNS_MAX 4
 #define DB_CELL 32 /* enough for a number or an order id */
 
+typedef char db_cell[DB_CELL];
+
 struct db_value {
     const char *text; /* NULL: use `number` */
     int64_t     number;
 };
 
 struct db_rows {
-    char (*cells)[DB_CELL];
-    int columns, count, capacity;
+    db_cell *cells;
+    int      columns, count, capacity;
 };
 
 struct db_driver {
@@ -38,6 +40,6 @@ extern const struct db_driver db_sqlite, db_mysql, db_postgres;
 int db_error(const char *message);
 
 /* Appends an empty row and returns its cells. */
-char (*db_rows_add(struct db_rows *rows, int columns))[DB_CELL];
+db_cell *db_rows_add(struct db_rows *rows, int columns);
 
 #endif

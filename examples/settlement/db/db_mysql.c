@@ -141,7 +141,7 @@ static void my_fetch(MYSQL_STMT *statement, int columns, struct db_rows *rows)
         memset(cells, 0, sizeof cells);
         if (mysql_stmt_fetch(statement) != 0)
             break;
-        char(*row)[DB_CELL] = db_rows_add(rows, columns);
+        db_cell *row = db_rows_add(rows, columns);
         for (int i = 0; i < columns; i++)
             if (!nulls[i])
                 memcpy(row[i], cells[i], DB_CELL);

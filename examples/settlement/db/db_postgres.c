@@ -96,7 +96,7 @@ static int pg_run(void *handle, const char *sql, const struct db_value *values, 
     PGresult *result = PQexecParams(handle, numbered, count, NULL, texts, NULL, NULL, 0);
     int       matched = pg_matched(handle, result);
     for (int row = 0; row < PQntuples(result); row++) {
-        char(*cells)[DB_CELL] = db_rows_add(rows, PQnfields(result));
+        db_cell *cells = db_rows_add(rows, PQnfields(result));
         for (int i = 0; i < PQnfields(result); i++)
             snprintf(cells[i], DB_CELL, "%s", PQgetvalue(result, row, i));
     }

@@ -74,7 +74,7 @@ static int lite_run(void *handle, const char *sql, const struct db_value *values
     int           columns = sqlite3_column_count(statement);
     lite_bind(handle, statement, values, count);
     while (sqlite3_step(statement) == SQLITE_ROW) {
-        char(*cells)[DB_CELL] = db_rows_add(rows, columns);
+        db_cell *cells = db_rows_add(rows, columns);
         for (int i = 0; i < columns; i++) {
             const unsigned char *text = sqlite3_column_text(statement, i);
             snprintf(cells[i], DB_CELL, "%s", text != NULL ? (const char *)text : "");

@@ -16,7 +16,7 @@ static bool folder_try(char folder[PATH_MAX], const char *parent)
 {
     char *resolved = parent != NULL && *parent != '\0' ? realpath(parent, NULL) : NULL;
     bool  made = resolved != NULL && snprintf(folder, PATH_MAX, "%s/settlement-XXXXXX", resolved) < PATH_MAX &&
-                mkdtemp(folder) != NULL;
+                 mkdtemp(folder) != NULL;
     free(resolved);
     return made;
 }

@@ -11,10 +11,7 @@
 #include <stdio.h>
 
 #define HEADING SIZE_MAX
-#define ROW(field, label)                                                                                              \
-    {                                                                                                                  \
-        (label), offsetof(struct tally, field)                                                                         \
-    }
+#define ROW(field, label) {(label), offsetof(struct tally, field)}
 
 static const struct {
     const char *label;

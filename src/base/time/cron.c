@@ -36,7 +36,7 @@ static bool matches_day(const hf__cron *cron, int64_t day)
     int      weekday = hf__weekday(day), week = (date.day + 6) / 7;
     int      days_left = (int)(hf__first_day(date.year, date.month + 1) - 1 - day);
     bool     by_date = hf__cron_has(cron->days, date.day) || hf__cron_has(cron->days_before_last, days_left) ||
-                   is_nearest_workday(cron->workdays, date.day, weekday, days_left);
+                       is_nearest_workday(cron->workdays, date.day, weekday, days_left);
     bool by_weekday = hf__cron_has(cron->weekdays, weekday) || hf__cron_has(cron->nth_weekdays, 7 * week + weekday) ||
                       (days_left < 7 && hf__cron_has(cron->nth_weekdays, weekday));
 

@@ -45,8 +45,8 @@ static void review_tls(hf__url_review *review, const hf_url *url)
     hf__tls_config         tls = {0};
     const hf__option_group groups[] = {{hf__tls_options, &tls, NULL}, {hf__other_options, NULL, NULL}, {NULL}};
     bool                   has_tls = !hf__url_option_is(url->scheme, "postgres postgresql") &&
-                   hf__url_options_read(url, groups, NULL) == HF_OK &&
-                   hf__tls_config_settle(&tls, url->scheme, NULL, NULL) == HF_OK && tls.on;
+                                     hf__url_options_read(url, groups, NULL) == HF_OK &&
+                                     hf__tls_config_settle(&tls, url->scheme, NULL, NULL) == HF_OK && tls.on;
 
     if (has_tls && hf__tls_risk(tls.verify) != NULL &&
         !(tls.verify == HF__VERIFY_CA && strcmp(url->scheme, "mysql") == 0))

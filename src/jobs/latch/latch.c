@@ -268,8 +268,8 @@ static const hf__work *find_unknown(hf_latch *latch)
 static void name_missing_time(const hf_latch *latch, char *text, size_t size)
 {
     static const char infix[] = HF_PERIOD_INFIX HF_CRON_EVERY "-";
-    const hf__work                             *work = latch->works;
-    const char                                 *found;
+    const hf__work   *work = latch->works;
+    const char       *found;
 
     while (work + 1 < latch->works + latch->count && work->state == HF__WORK_DONE)
         work++;

@@ -92,9 +92,9 @@ bool hf__job_acquire_confirmed(hf__job_acquire *job, hf__held_grant *grant, cons
 {
     const hf_verdict *verdict = &request->verdict;
     hf_renewal        renewal = {
-               .answer = verdict->answer == HF_GRANTED ? HF_RENEWAL_RENEWED : HF_RENEWAL_GONE,
-               .lease_ms = MIN(verdict->lease_ms, job->claim.lease_ms),
-               .again_ms = verdict->again_ms,
+        .answer = verdict->answer == HF_GRANTED ? HF_RENEWAL_RENEWED : HF_RENEWAL_GONE,
+        .lease_ms = MIN(verdict->lease_ms, job->claim.lease_ms),
+        .again_ms = verdict->again_ms,
     };
 
     grant->claim.mark = job->claim.mark; /* after a break, the store may have granted the claim anew */

@@ -222,11 +222,17 @@ static int64_t etcd_clock_us(hf_store *base)
      HF_CAP_DETACH | HF_CAP_TRIES | HF_CAP_FORGET | HF_CAP_PREFIX)
 
 #define OPS(name)                                                                                                      \
-    {                                                                                                                  \
-        .abi = HF_STORE_ABI, .scheme = name, .size = sizeof(etcd_store), .caps = CAPS, .open = etcd_open,              \
-        .close = etcd_close, .begin = etcd_begin, .drive = etcd_drive, .watch = etcd_watch, .unwatch = etcd_unwatch,   \
-        .clock_us = etcd_clock_us                                                                                      \
-    }
+    {.abi = HF_STORE_ABI,                                                                                              \
+     .scheme = name,                                                                                                   \
+     .size = sizeof(etcd_store),                                                                                       \
+     .caps = CAPS,                                                                                                     \
+     .open = etcd_open,                                                                                                \
+     .close = etcd_close,                                                                                              \
+     .begin = etcd_begin,                                                                                              \
+     .drive = etcd_drive,                                                                                              \
+     .watch = etcd_watch,                                                                                              \
+     .unwatch = etcd_unwatch,                                                                                          \
+     .clock_us = etcd_clock_us}
 
 extern const hf_store_ops hf__etcd_ops, hf__etcds_ops;
 

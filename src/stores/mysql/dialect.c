@@ -337,7 +337,7 @@ static const char *const statements[HF__DB_STATEMENTS] = {
     [HF__DB_SET_JOIN] =
         "INSERT INTO holdfast_claim " CLAIM_COLUMNS " SELECT v.name,l.tail,v.id,v.kind,v.mode,v.capacity,v.weight," NOW
         "+v.lease," NOW ",IF(" ROOM "," NOW ",0),?1,IF(v.named_lock='',0,COALESCE(GET_LOCK(v.named_lock,0),0)),"
-        "?2,?3,v.note,?4 FROM " CLAIMS  LOCKED_LOCK " WHERE " NOW "<=v.not_after AND " MAY_JOIN,
+        "?2,?3,v.note,?4 FROM " CLAIMS LOCKED_LOCK " WHERE " NOW "<=v.not_after AND " MAY_JOIN,
     [HF__DB_SET_RENEW] = LOCK_LIVE_KEYS EXTEND_LOCKED_KEYS,
     [HF__DB_SET_ENTER] = ENTER_GRANTED_KEYS ";" MEMBERS,
     /* A claim that has just joined has the last ticket. */

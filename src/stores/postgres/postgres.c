@@ -56,9 +56,17 @@ static void postgres_close(hf_store *base)
 
 #define POSTGRES_OPS(name)                                                                                             \
     {                                                                                                                  \
-        .abi = HF_STORE_ABI, .scheme = (name), .size = sizeof(hf__postgres), .caps = HF__DB_CAPS,                      \
-        .open = postgres_open, .close = postgres_close, .begin = hf__db_begin, .drive = hf__db_drive,                  \
-        .watch = hf__db_watch, .unwatch = hf__db_unwatch, .clock_us = hf__db_clock_us,                                 \
+        .abi = HF_STORE_ABI,                                                                                           \
+        .scheme = (name),                                                                                              \
+        .size = sizeof(hf__postgres),                                                                                  \
+        .caps = HF__DB_CAPS,                                                                                           \
+        .open = postgres_open,                                                                                         \
+        .close = postgres_close,                                                                                       \
+        .begin = hf__db_begin,                                                                                         \
+        .drive = hf__db_drive,                                                                                         \
+        .watch = hf__db_watch,                                                                                         \
+        .unwatch = hf__db_unwatch,                                                                                     \
+        .clock_us = hf__db_clock_us,                                                                                   \
     }
 
 /* libpq accepts both schemes. */

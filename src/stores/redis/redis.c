@@ -223,20 +223,35 @@ static void redis_close(hf_store *base)
 
 /* A cluster has no doze(): its waiters listen on several nodes, so the event loop reads the notifications. */
 #define CLUSTER_OPS(name)                                                                                              \
-    {                                                                                                                  \
-        .abi = HF_STORE_ABI, .scheme = name, .size = sizeof(hf__redis_store), .caps = CAPS, .open = redis_open,        \
-        .close = redis_close, .begin = redis_begin, .drive = redis_drive, .watch = redis_watch,                        \
-        .unwatch = redis_unwatch, .clock_us = redis_clock_us                                                           \
-    }
+    {.abi = HF_STORE_ABI,                                                                                              \
+     .scheme = name,                                                                                                   \
+     .size = sizeof(hf__redis_store),                                                                                  \
+     .caps = CAPS,                                                                                                     \
+     .open = redis_open,                                                                                               \
+     .close = redis_close,                                                                                             \
+     .begin = redis_begin,                                                                                             \
+     .drive = redis_drive,                                                                                             \
+     .watch = redis_watch,                                                                                             \
+     .unwatch = redis_unwatch,                                                                                         \
+     .clock_us = redis_clock_us}
 
 #define REDIS_OPS(name)                                                                                                \
-    {                                                                                                                  \
-        .abi = HF_STORE_ABI, .scheme = name, .size = sizeof(hf__redis_store),                                          \
-        .caps = CAPS | HF_CAP_SHARED_INPUT | HF_CAP_SETS, .open = redis_open, .close = redis_close,                    \
-        .begin = redis_begin, .drive = redis_drive, .watch = redis_watch, .unwatch = redis_unwatch,                    \
-        .doze = redis_doze, .rouse = redis_wake, .clock_us = redis_clock_us, .share_input = redis_share_input,         \
-        .read_input = redis_read_input, .begin_all = redis_begin_all                                                   \
-    }
+    {.abi = HF_STORE_ABI,                                                                                              \
+     .scheme = name,                                                                                                   \
+     .size = sizeof(hf__redis_store),                                                                                  \
+     .caps = CAPS | HF_CAP_SHARED_INPUT | HF_CAP_SETS,                                                                 \
+     .open = redis_open,                                                                                               \
+     .close = redis_close,                                                                                             \
+     .begin = redis_begin,                                                                                             \
+     .drive = redis_drive,                                                                                             \
+     .watch = redis_watch,                                                                                             \
+     .unwatch = redis_unwatch,                                                                                         \
+     .doze = redis_doze,                                                                                               \
+     .rouse = redis_wake,                                                                                              \
+     .clock_us = redis_clock_us,                                                                                       \
+     .share_input = redis_share_input,                                                                                 \
+     .read_input = redis_read_input,                                                                                   \
+     .begin_all = redis_begin_all}
 
 const hf_store_ops hf__redis_ops = REDIS_OPS("redis");
 const hf_store_ops hf__rediss_ops = REDIS_OPS("rediss");

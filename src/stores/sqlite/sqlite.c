@@ -341,7 +341,7 @@ typedef struct orphans {
     struct {
         char  *text;
         size_t len;
-    } * names;
+    }     *names;
     size_t count;
     bool   failed;
 } orphans;

@@ -27,7 +27,7 @@ static int compare(const void *a, const void *b)
 
 static bool add_sorted(hf__buffer *list, const char *const names[], size_t count)
 {
-    char(*digests)[HF_DIGEST_HEX] = calloc(count, sizeof *digests);
+    char (*digests)[HF_DIGEST_HEX] = calloc(count, sizeof *digests);
 
     if (digests == NULL)
         return false;

@@ -86,7 +86,7 @@ static void callback_stops_list(suite_state *s)
     hf_claim    one = claim_first(&kind_mutex, name), two = claim_second(&kind_mutex, name);
     int         calls = 0;
     hf_request  request = {
-         .verb = HF_VERB_LIST, .name = name, .name_len = strlen(name), .each = stop_at_once, .each_arg = &calls};
+        .verb = HF_VERB_LIST, .name = name, .name_len = strlen(name), .each = stop_at_once, .each_arg = &calls};
 
     must_grant(s->a, &one);
     must_wait(s->a, &two);

@@ -53,7 +53,7 @@ static void weights_sum_up(suite_state *s)
 {
     const char *name = fresh_name();
     hf_claim    two = claim_counted(name, 5, 2), again = claim_counted(name, 5, 2), big = claim_counted(name, 5, 3),
-             small = claim_counted(name, 5, 1);
+                small = claim_counted(name, 5, 1);
 
     must_grant(s->a, &two);
     must_grant(s->b, &again);

@@ -221,8 +221,8 @@ static void removal_of_expired_holder_notifies(suite_state *s)
  * a waiter for dead until it has subscribed, so the first round proves the subscription. */
 static void yielding_attempt_is_refused(suite_state *s)
 {
-    hf_claim one = claim_first(&kind_mutex, fresh_name()), two = claim_second(&kind_mutex, one.name),
-             next = claim_new_id(one);
+    hf_claim   one = claim_first(&kind_mutex, fresh_name()), two = claim_second(&kind_mutex, one.name),
+               next = claim_new_id(one);
     hf_request yielding = {.verb = HF_VERB_ATTEMPT, .claim = &next, .queue = true, .yield = true};
 
     must_grant(s->a, &one);

@@ -124,7 +124,7 @@ static void many_at_once(suite_state *s)
 {
     hf_claim   *claims = calloc(MANY, sizeof *claims);
     hf_renewal *batch = calloc(MANY, sizeof *batch);
-    char(*names)[24] = calloc(MANY, sizeof *names);
+    char (*names)[24] = calloc(MANY, sizeof *names);
     hf_request request = {.verb = HF_VERB_RENEW, .renewals = batch, .count = MANY};
 
     for (size_t i = 0; i < MANY; i++) {

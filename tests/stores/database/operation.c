@@ -244,7 +244,7 @@ static void the_view_has_the_classic_columns(void **state)
     hf_client *a = db_open(db_url("app", server.postgres ? "postgres" : "locks", "")), *b;
     hf_lock   *mutex = must_mutex(a,
                                   "view/J\xc3\xb6"
-                                    "b",
+                                  "b",
                                   HF_OPTIONS(.lease_ms = 60000, .note = "it's \"x\""));
     hf_lock   *binary = must_mutex(a, "view/\xff", NULL), *reader = must_reader(a, "view/rw", NULL);
     hf_lock   *permits = must_semaphore(a, "view/permits", 5, HF_OPTIONS(.weight = 2)), *writer;

@@ -131,7 +131,7 @@ static void a_newcomer_enters_at_once_after_a_kill(void **state)
     (void)state;
     static const child_plan w = {.name = "late", .kind = 'm'},
                             x = {.name = "late-exit", .kind = 'm', .afterwards = 'x'};
-    child holder = must_take(&w), leaver = must_take(&x);
+    child                   holder = must_take(&w), leaver = must_take(&x);
 
     assert_int_equal(child_kill(&holder), -SIGKILL);
     assert_int_equal(child_end(&leaver), 0);
@@ -154,7 +154,7 @@ static void dead_waiters_do_not_block_the_queue(void **state)
     enum { DEAD = 4 };
     static const child_plan first = {.name = "queue", .kind = 'f'},
                             next = {.name = "queue", .kind = 'f', .wait_ms = HF_FOREVER};
-    child holder = must_take(&first), waiters[DEAD];
+    child                   holder = must_take(&first), waiters[DEAD];
 
     for (int i = 0; i < DEAD; i++) {
         waiters[i] = child_start(take_and_sleep, &next);

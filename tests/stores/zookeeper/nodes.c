@@ -281,7 +281,7 @@ static void a_mutex_and_a_semaphore_never_hold_together(void **state)
     atomic_int inside = 0;
     competitor one = {must_mutex(client, "kinds", NULL), &inside, 0, 0},
                two = {must_semaphore(other, "kinds", 1, NULL), &inside, 0, 0};
-    pthread_t a, b;
+    pthread_t  a, b;
 
     pthread_create(&a, NULL, keep_trying, &one);
     pthread_create(&b, NULL, keep_trying, &two);

@@ -163,19 +163,17 @@ static void open_fails_on_the_port_of_another_service(void **state)
 
 #define HANDSHAKE(read_only) "\0\0\0\x25\0\0\0\0\0\0\x9c\x40\0\0\0\0\0\0\0\7\0\0\0\x10sixteen letters." read_only
 #define REPLY(xid) "\0\0\0\x10\0\0\0" xid "\0\0\0\0\0\0\0\1\xff\xff\xff\x9b" /* no node */
-#define SCRIPT(bytes)                                                                                                  \
-    {                                                                                                                  \
-        .greeting = bytes, .len = sizeof bytes - 1                                                                     \
-    }
+#define SCRIPT(bytes) {.greeting = bytes, .len = sizeof bytes - 1}
 
 /* The first script shows that the others fail for their one flaw. */
 static void a_server_that_breaks_the_protocol_is_not_used(void **state)
 {
     (void)state;
     service scripts[] = {
-        SCRIPT(HANDSHAKE("\0") REPLY("\1")), SCRIPT(HANDSHAKE("\1") REPLY("\1")), /* a read-only session */
-        SCRIPT(HANDSHAKE("\0") REPLY("\0")),                                      /* the reply to another request */
-        SCRIPT(HANDSHAKE("\0") "\x7f\xff\xff\xff" REPLY("\1")),                   /* a message of 2 GB */
+        SCRIPT(HANDSHAKE("\0") REPLY("\1")),
+        SCRIPT(HANDSHAKE("\1") REPLY("\1")),                    /* a read-only session */
+        SCRIPT(HANDSHAKE("\0") REPLY("\0")),                    /* the reply to another request */
+        SCRIPT(HANDSHAKE("\0") "\x7f\xff\xff\xff" REPLY("\1")), /* a message of 2 GB */
     };
 
     for (size_t i = 0; i < sizeof scripts / sizeof scripts[0]; i++) {

@@ -100,7 +100,7 @@ bool event_take(event *e, int64_t wait_ms)
 #else /* macOS has no unnamed semaphores. At most two threads sleep on events, so all share one condition variable. */
 
 static pthread_mutex_t events_mutex = PTHREAD_MUTEX_INITIALIZER; /* no other lock is taken under it */
-static pthread_cond_t events_changed = PTHREAD_COND_INITIALIZER;
+static pthread_cond_t  events_changed = PTHREAD_COND_INITIALIZER;
 
 void event_init(event *e)
 {
@@ -118,7 +118,7 @@ void event_set(event *e)
 bool event_take(event *e, int64_t wait_ms)
 {
     struct timespec until = real_time_after(wait_ms);
-    bool was_set;
+    bool            was_set;
 
     pthread_mutex_lock(&events_mutex);
     while (!e->is_set && pthread_cond_timedwait(&events_changed, &events_mutex, &until) == 0)

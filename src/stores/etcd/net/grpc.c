@@ -331,14 +331,14 @@ void hf__grpc_start(hf__grpc_stream *stream, hf__grpc *grpc, const char *method,
 {
     const nghttp2_data_provider body = {.read_callback = provide_data};
     const nghttp2_nv            headers[] = {
-                   header(":method", "POST"),
-                   header(":scheme", grpc->connection.stream.tls != NULL ? "https" : "http"),
-                   header(":authority", grpc->connection.address),
-                   header(":path", method),
-                   header("content-type", "application/grpc"),
-                   header("te", "trailers"),
-                   header("hasleader", "true"), /* a member without a leader fails the call instead of waiting */
-                   header("token", token != NULL ? token : ""),
+        header(":method", "POST"),
+        header(":scheme", grpc->connection.stream.tls != NULL ? "https" : "http"),
+        header(":authority", grpc->connection.address),
+        header(":path", method),
+        header("content-type", "application/grpc"),
+        header("te", "trailers"),
+        header("hasleader", "true"), /* a member without a leader fails the call instead of waiting */
+        header("token", token != NULL ? token : ""),
     };
     size_t count = sizeof headers / sizeof headers[0] - (token == NULL);
 

@@ -162,7 +162,7 @@ static int try_creation(check *c, hf__kube_reply *reply)
 /* Only a creation shows that the namespace is missing, being deleted or over its quota. This one stores nothing. */
 static int check_namespace(check *c)
 {
-    const char *namespace = c->client->target.namespace;
+    const char    *namespace = c->client->target.namespace;
     hf__kube_reply reply = {0};
     int            status = try_creation(c, &reply);
 

@@ -92,7 +92,7 @@ static bool add_variables(json_t *variables, const hf__kube_target *t, const jso
     const json_t *list = hf__json_get(exec, "env");
     json_t       *info = json_pack("{ss ss s{sb so*}}", "apiVersion", hf__kube_text(exec, "apiVersion"), "kind",
                                    "ExecCredential", "spec", "interactive", false, "cluster",
-                             hf__kube_is_true(exec, "provideClusterInfo") ? cluster_info(t) : NULL);
+                                   hf__kube_is_true(exec, "provideClusterInfo") ? cluster_info(t) : NULL);
     char         *text = json_dumps(info, JSON_COMPACT);
     bool          ok = text != NULL;
 

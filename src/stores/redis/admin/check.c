@@ -54,7 +54,7 @@ static bool config_get(hf__check *check, const char *setting, char *text, size_t
     int         status;
     redisReply *reply = hf__admin_command(check->admin, HF__WORDS("CONFIG", "GET", setting), &status);
     bool        known = reply != NULL && reply->type == REDIS_REPLY_ARRAY && reply->elements == 2 &&
-                 reply->element[1]->type == REDIS_REPLY_STRING;
+                        reply->element[1]->type == REDIS_REPLY_STRING;
 
     if (known)
         snprintf(text, size, "%s", reply->element[1]->str);

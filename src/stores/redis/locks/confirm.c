@@ -57,7 +57,7 @@ static void confirm_free(hf__confirm *confirm)
 static void finish(hf__confirm *confirm)
 {
     hf__operation *op = confirm->op;
-    void (*complete)(hf__operation * op) = confirm->complete;
+    void (*complete)(hf__operation *op) = confirm->complete;
 
     hf__request_set_unconfirmed(op->request, op->request->status == HF_ENOQUORUM);
     confirm_free(confirm);
@@ -241,7 +241,7 @@ static void on_outcome(hf__wait_member *member, const hf__wait_outcome *outcome)
 bool hf__confirm_on_reply(hf__confirm *confirm)
 {
     const hf_request *request = confirm->op->request;
-    bool              written = request->status == HF_OK && (request->verdict.answer == HF_GRANTED ||
+    bool written = request->status == HF_OK && (request->verdict.answer == HF_GRANTED ||
                                                 request->verdict.answer == HF_MARKED || request->verdict.found);
 
     confirm->generation = hf__multiplexer_generation(confirm->member.entry->mux);

@@ -65,7 +65,7 @@ static void *create_array_of_int(const redisReadTask *task, int count)
 }
 
 /* Selects the signature that this version of hiredis expects. */
-#define CREATE_ARRAY_FOR(member) _Generic((member), create_int_fn * : create_array_of_int, default : create_array)
+#define CREATE_ARRAY_FOR(member) _Generic((member), create_int_fn *: create_array_of_int, default: create_array)
 
 static void *create_string(const redisReadTask *task, char *text, size_t len)
 {

@@ -297,7 +297,7 @@ static bool init_own_channel(hf__listener *listener)
 {
     hf__buffer own = {0};
     bool       ok = hf__layout_own_channel(&own, &listener->env->client) &&
-              hf__subscriptions_init(&listener->subs, own.bytes, own.len);
+                    hf__subscriptions_init(&listener->subs, own.bytes, own.len);
 
     hf__buffer_finish(&own);
     return ok;

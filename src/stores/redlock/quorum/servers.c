@@ -96,7 +96,7 @@ void hf__server_on_done(hf__server *server, int status, int64_t deadline_us)
 {
     int64_t now_us = hf__now_us();
     bool    responded = status == HF_OK || (status != HF_ECLOSED && now_us < deadline_us &&
-                                         hf__multiplexer_is_open(hf__redlock_server_mux(server->redis)));
+                                            hf__multiplexer_is_open(hf__redlock_server_mux(server->redis)));
 
     atomic_fetch_sub(&server->pending, 1);
     if (responded) {

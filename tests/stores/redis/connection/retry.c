@@ -144,7 +144,7 @@ static void a_non_local_key_error_is_retried(void **state)
     hf_client        *client = open_proxied();
     hf_lock          *lock = must_mutex(client, "moving", NULL);
     proxy_rule        inject = {
-               .way = PROXY_DOWN, .what = PROXY_REPLACE, .with = error, .with_len = sizeof(error) - 1, .times = 1};
+        .way = PROXY_DOWN, .what = PROXY_REPLACE, .with = error, .with_len = sizeof(error) - 1, .times = 1};
 
     (void)state;
     int rule = proxy_add(server_proxy, &inject);

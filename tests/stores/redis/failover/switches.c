@@ -325,8 +325,8 @@ static bool report(const char *kind, const char *how, stats *f, int64_t within_m
     print_count("scripts run by the old master after that", f->old_calls, "must be 0");
     int64_t worst = f->waited ? f->waited_ms[f->waited - 1] : 0;
     bool    ok = f->overlaps + f->not_started + f->hung + f->not_repaired + f->old_calls + f->churn_late == 0 &&
-              f->notified_late_ms < 1000 && f->waited == f->rounds * PAIRS && worst <= within_ms &&
-              f->churn_firsts == f->rounds * CHURNS;
+                 f->notified_late_ms < 1000 && f->waited == f->rounds * PAIRS && worst <= within_ms &&
+                 f->churn_firsts == f->rounds * CHURNS;
     printf("%s\n", ok ? "  all checks pass" : "  FAILED");
     return ok;
 }

@@ -460,7 +460,7 @@ static void a_queue_entry_expires_independently_of_the_wait_time(void **state)
     int64_t     last = 0;
     int64_t     now = atoll(redis_text(server, "EVAL %s 0",
                                        "local t = redis.call('time') return t[1] .. "
-                                           "string.format('%03d', math.floor(t[2] / 1000))"));
+                                       "string.format('%03d', math.floor(t[2] / 1000))"));
     assert_non_null(scores);
     assert_int_equal(scores->elements, 6);
     for (size_t i = 1; i < 6; i += 2) {
@@ -534,7 +534,7 @@ static void a_dead_redisson_waiter_is_skipped_when_its_entry_expires(void **stat
     int64_t    from = now_ms();
     int64_t    now = atoll(redis_text(server, "EVAL %s 0",
                                       "local t = redis.call('time') return t[1] .. "
-                                         "string.format('%03d', math.floor(t[2] / 1000))"));
+                                      "string.format('%03d', math.floor(t[2] / 1000))"));
     char       score[32];
 
     snprintf(score, sizeof(score), "%lld", (long long)now + 1500);

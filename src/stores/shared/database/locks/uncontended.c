@@ -148,21 +148,21 @@ void hf__db_add_join(const hf__db *db, const hf__db_conn *conn, hf__batch *batch
     bool                locks = hf__db_takes_named_locks(db, conn);
     char                named_lock[HF__NAMED_LOCK_SIZE];
     hf__sql_value       args[] = {
-              HF__BYTES(claim->name, claim->name_len),
-              HF__BYTES(claim->id.bytes, sizeof claim->id.bytes),
-              HF__NUMBER(claim->kind),
-              HF__NUMBER(claim->mode),
-              HF__NUMBER(hf__claim_demand(claim).capacity),
-              HF__NUMBER(hf__claim_demand(claim).weight),
-              HF__NUMBER(hf__after_ms(0, claim->lease_ms)),
-              HF__BYTES(env->client.bytes, sizeof env->client.bytes),
-              HF__TEXT(env->host),
-              HF__TEXT(env->program),
-              HF__TEXT(note),
-              HF__NUMBER(env->pid),
-              HF__NUMBER(request->not_after_us > 0 ? request->not_after_us : INT64_MAX),
-              HF__NUMBER(request->queue),
-              HF__BYTES(named_lock, 0),
+        HF__BYTES(claim->name, claim->name_len),
+        HF__BYTES(claim->id.bytes, sizeof claim->id.bytes),
+        HF__NUMBER(claim->kind),
+        HF__NUMBER(claim->mode),
+        HF__NUMBER(hf__claim_demand(claim).capacity),
+        HF__NUMBER(hf__claim_demand(claim).weight),
+        HF__NUMBER(hf__after_ms(0, claim->lease_ms)),
+        HF__BYTES(env->client.bytes, sizeof env->client.bytes),
+        HF__TEXT(env->host),
+        HF__TEXT(env->program),
+        HF__TEXT(note),
+        HF__NUMBER(env->pid),
+        HF__NUMBER(request->not_after_us > 0 ? request->not_after_us : INT64_MAX),
+        HF__NUMBER(request->queue),
+        HF__BYTES(named_lock, 0),
     };
 
     hf__db_named_lock(&claim->id, named_lock);
@@ -251,7 +251,7 @@ int hf__db_uncontended_leave(hf__db *db, hf__db_conn *conn, hf__batch *batch, hf
     int64_t         changed[2] = {0};
     leave_result    result = {0, 0};
     hf__reply       reply = {
-              .row = on_leave_row, .arg = &result, .restart = reset_leave_result, .changed = changed, .capacity = 2};
+        .row = on_leave_row, .arg = &result, .restart = reset_leave_result, .changed = changed, .capacity = 2};
     int status;
 
     hf__batch_clear(batch);
