@@ -1,7 +1,6 @@
 target_sources(holdfast_objects PRIVATE
   base64url.c buffer.c error.c heap.c hex.c id.c name.c options.c prefixes.c redact.c sha256.c unicode.c
-  time/calendar.c time/clock.c time/cron.c time/cron_code.c time/cron_format.c time/cron_period.c time/cron_text.c
-  time/date.c time/duration.c time/zone.c time/zone_rule.c
+  time/clock.c time/date.c time/duration.c
   threads/bell.c threads/blocking.c threads/chore.c threads/fair_mutex.c threads/fork_gate.c threads/loop.c
   threads/process_stats.c threads/thread.c
   io/file.c io/resolve.c

@@ -2,8 +2,8 @@
 target_sources(holdfast_objects PRIVATE registry.c)
 add_subdirectory(shared)
 add_subdirectory(shared/trace)
-add_subdirectory(shared/sql)
-add_subdirectory(shared/database)
+add_subdirectory(sql/queue)
+add_subdirectory(sql/server)
 add_subdirectory(memory)
 
 set(stores sqlite redis zookeeper etcd mysql postgresql kubernetes)
@@ -55,9 +55,9 @@ hf_wants(sqlite SQLITE_FOUND)
 if(wanted)
   pkg_check_modules(SQLITE QUIET IMPORTED_TARGET GLOBAL sqlite3>=3.35)
 endif()
-hf_store(sqlite "${SQLITE_FOUND}" "libsqlite3-dev 3.35" sqlite)
+hf_store(sqlite "${SQLITE_FOUND}" "libsqlite3-dev 3.35" sql/sqlite)
 
-# Redis, etcd and ZooKeeper share the transport, which needs OpenSSL.
+# Redis, etcd and ZooKeeper share net/, which needs OpenSSL.
 pkg_check_modules(OPENSSL QUIET IMPORTED_TARGET GLOBAL openssl>=3)
 
 hf_wants(redis HIREDIS_FOUND)
@@ -83,20 +83,20 @@ endif()
 hf_store(zookeeper "${HF_ZOOKEEPER}" "libssl-dev 3" zookeeper)
 
 if(HIREDIS_FOUND OR NGHTTP2_FOUND OR HF_ZOOKEEPER)
-  add_subdirectory(shared/transport)
+  add_subdirectory(net)
 endif()
 
 hf_wants(mysql MARIADB_FOUND)
 if(wanted)
   pkg_check_modules(MARIADB QUIET IMPORTED_TARGET GLOBAL libmariadb>=3.3)
 endif()
-hf_store(mysql "${MARIADB_FOUND}" "libmariadb-dev 3.3" mysql)
+hf_store(mysql "${MARIADB_FOUND}" "libmariadb-dev 3.3" sql/mysql)
 
 hf_wants(postgresql POSTGRES_FOUND)
 if(wanted)
   pkg_check_modules(POSTGRES QUIET IMPORTED_TARGET GLOBAL libpq>=14)
 endif()
-hf_store(postgresql "${POSTGRES_FOUND}" "libpq-dev 14" postgres)
+hf_store(postgresql "${POSTGRES_FOUND}" "libpq-dev 14" sql/postgres)
 
 # Older versions of libcurl let OpenSSL raise SIGPIPE.
 hf_wants(kubernetes KUBERNETES_FOUND)
@@ -104,7 +104,7 @@ if(wanted)
   pkg_check_modules(KUBERNETES QUIET IMPORTED_TARGET GLOBAL libcurl>=7.88 jansson>=2.14 yaml-0.1)
 endif()
 hf_store(kubernetes "${KUBERNETES_FOUND}" "libcurl4-openssl-dev 7.88, libjansson-dev 2.14 and libyaml-dev"
-         shared/record kubernetes)
+         kubernetes/record kubernetes)
 
 # The client libraries of these stores may use OpenSSL too.
 if(OPENSSL_FOUND AND (MARIADB_FOUND OR POSTGRES_FOUND OR KUBERNETES_FOUND))

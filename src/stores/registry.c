@@ -13,8 +13,8 @@
 
 #include "base/error.h"
 #include "core/stores.h"
-#include "stores/shared/database/driver/batch.h"
 #include "stores/shared/trace/trace.h"
+#include "stores/sql/server/driver/batch.h"
 
 #define REGISTERED_MAX 16
 

@@ -1,6 +1,5 @@
 hf_test(NAME unit-base SOURCES base.c INTERNAL)
 hf_test(NAME unit-blocking SOURCES blocking.c INTERNAL)
-hf_test(NAME unit-calendar SOURCES calendar.c INTERNAL)
 hf_test(NAME unit-encodings SOURCES encodings.c INTERNAL)
 hf_test(NAME unit-fork-gate SOURCES fork_gate.c INTERNAL)
 hf_test(NAME unit-os SOURCES os.c INTERNAL)

@@ -14,8 +14,8 @@
 #include "doctor/shared/grant.h"
 #include "doctor/shared/server.h"
 #include "doctor/shared/trial.h"
-#include "stores/mysql/connect.h"
-#include "stores/mysql/survey.h"
+#include "stores/sql/mysql/connect.h"
+#include "stores/sql/mysql/survey.h"
 
 enum {
     NO_LOGIN = 1045,

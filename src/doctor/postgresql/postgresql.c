@@ -9,9 +9,9 @@
 #include "doctor/shared/grant.h"
 #include "doctor/shared/server.h"
 #include "doctor/shared/trial.h"
-#include "stores/postgres/anonymous.h"
-#include "stores/postgres/connect.h"
-#include "stores/postgres/survey.h"
+#include "stores/sql/postgres/anonymous.h"
+#include "stores/sql/postgres/connect.h"
+#include "stores/sql/postgres/survey.h"
 
 #define REVISION "revision CONSTANT int := "
 #define RECEIPT "obj_description(oid, 'pg_proc')"

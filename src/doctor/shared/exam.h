@@ -4,7 +4,7 @@
 #define HF_DOCTOR_EXAM_H
 
 #include "stores/shared/findings.h"
-#include "stores/shared/sql/row.h"
+#include "stores/sql/queue/row.h"
 
 typedef struct hf__exam {
     const char  *dialect;

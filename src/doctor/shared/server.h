@@ -4,8 +4,8 @@
 #define HF_DOCTOR_SERVER_H
 
 #include "doctor/shared/exam.h"
-#include "stores/shared/database/driver/driver.h"
-#include "stores/shared/database/driver/survey.h"
+#include "stores/sql/server/driver/driver.h"
+#include "stores/sql/server/driver/survey.h"
 
 /* Connects to the driver's target, calls `check`, and closes. */
 void hf__exam_server(hf__exam *exam, const hf__driver *driver, void *target, void (*check)(hf__exam *exam));

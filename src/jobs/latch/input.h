@@ -3,7 +3,7 @@
 #ifndef HF_JOBS_INPUT_H
 #define HF_JOBS_INPUT_H
 
-#include "base/time/calendar.h"
+#include "jobs/calendar/calendar.h"
 
 typedef struct hf__consumer {
     hf__period period;        /* of the call; all zero if there is no consumer */

@@ -11,7 +11,7 @@
 #include <sys/param.h>
 
 #include "base/time/clock.h"
-#include "base/time/cron_period.h"
+#include "jobs/calendar/cron_period.h"
 #include "jobs/reports/hosts.h"
 #include "jobs/timeline/timeline.h"
 #include "jobs/timetables/pairing.h"

@@ -9,7 +9,7 @@
 
 #include <sys/param.h>
 
-#include "base/time/cron_period.h"
+#include "jobs/calendar/cron_period.h"
 #include "jobs/timetables/pairing.h"
 #include "jobs/timetables/timetable.h"
 

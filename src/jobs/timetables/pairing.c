@@ -14,7 +14,7 @@
 #include <stddef.h>
 #include <stdlib.h>
 
-#include "base/time/cron_period.h"
+#include "jobs/calendar/cron_period.h"
 #include "jobs/timetables/timetable.h"
 #include "jobs/values/job.h"
 

@@ -12,7 +12,7 @@
 #ifndef HF_JOBS_PAIRING_H
 #define HF_JOBS_PAIRING_H
 
-#include "base/time/period.h"
+#include "jobs/calendar/period.h"
 
 /* Looks at the periods from due->scheduled_ms on, and fills due->pairing and due->unpaired. `known` is any period of
  * the job. */

@@ -6,7 +6,7 @@
 #ifndef HF_JOBS_TIME_UNION_H
 #define HF_JOBS_TIME_UNION_H
 
-#include "base/time/cron.h"
+#include "jobs/calendar/cron.h"
 
 typedef struct hf__union_part {
     hf__cron        cron;

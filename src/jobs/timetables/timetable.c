@@ -9,10 +9,10 @@
 
 #include "base/error.h"
 #include "base/name.h"
-#include "base/time/calendar.h"
 #include "base/time/clock.h"
-#include "base/time/cron_text.h"
 #include "base/time/date.h"
+#include "jobs/calendar/calendar.h"
+#include "jobs/calendar/cron_text.h"
 
 #define MINUTE_MS INT64_C(60000)
 #define DAY_MINUTES 1440

@@ -7,7 +7,7 @@
 #ifndef HF_JOBS_CLOCK_H
 #define HF_JOBS_CLOCK_H
 
-#include "base/time/calendar.h"
+#include "jobs/calendar/calendar.h"
 
 typedef struct hf__job_times {
     int64_t start_ms, end_ms, next_end_ms; /* of the period for which the record counts, on the reader's clock */

@@ -8,8 +8,8 @@
 #include <sys/param.h>
 
 #include "base/time/clock.h"
-#include "base/time/cron_format.h"
-#include "base/time/cron_period.h"
+#include "jobs/calendar/cron_format.h"
+#include "jobs/calendar/cron_period.h"
 
 #define TOLERANCE_MS 5000
 #define TOLERANCE_DIVISOR 10

@@ -17,7 +17,7 @@
 #ifndef HF_JOBS_JOB_H
 #define HF_JOBS_JOB_H
 
-#include "base/time/calendar.h"
+#include "jobs/calendar/calendar.h"
 
 #define HF_JOB_BEGUN HF_JOB_PREFIX
 #define HF_JOB_OUTCOMES HF_JOB_INFIX "-" /* begins the next two, so one scan reads both */

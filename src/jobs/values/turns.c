@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#include "base/time/cron_period.h"
+#include "jobs/calendar/cron_period.h"
 
 static hf__period period_at(const hf__period *known, int64_t at_ms)
 {

@@ -4,8 +4,8 @@
 #include "base/url/url_options.h"
 #include "stores/kubernetes/lease/calls.h"
 #include "stores/kubernetes/lease/sweeper.h"
+#include "stores/kubernetes/record/store.h"
 #include "stores/shared/findings.h"
-#include "stores/shared/record/store.h"
 
 #define SKEW_DEFAULT_MS 1000
 #define SKEW_MAX_MS 3600000

@@ -13,11 +13,11 @@
 
 #include <holdfast/store.h>
 
+#include "stores/net/event_loop.h"
 #include "stores/redis/connection/group.h"
 #include "stores/redis/connection/multiplexer.h"
 #include "stores/redis/locks/locks.h"
 #include "stores/redis/protocol/resp.h"
-#include "stores/shared/transport/event_loop.h"
 
 /* The maximum number of servers in a Redlock. */
 #define HF__REDLOCK_SERVERS_MAX (HF__GROUP_MAX - 1)

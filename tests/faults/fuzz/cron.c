@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* Arbitrary bytes as a job's `every` with a label on a second line, and as the note of a job's record. */
-#include "base/time/cron_format.h"
-#include "base/time/cron_text.h"
 #include "faults/fuzz/fuzz.h"
+#include "jobs/calendar/cron_format.h"
+#include "jobs/calendar/cron_text.h"
 #include "jobs/values/job.h"
 
 #define BERLIN "CET-1CEST,M3.5.0,M10.5.0/3"

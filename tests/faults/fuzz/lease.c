@@ -6,8 +6,8 @@
 #include "base/time/clock.h"
 #include "faults/fuzz/fuzz.h"
 #include "stores/kubernetes/lease/object.h"
-#include "stores/shared/record/format.h"
-#include "stores/shared/record/rules.h"
+#include "stores/kubernetes/record/format.h"
+#include "stores/kubernetes/record/rules.h"
 
 #define NOW_US (INT64_C(1800000000) * HF_US_PER_S)
 

@@ -12,11 +12,11 @@
 #include "base/id.h"
 #include "base/time/clock.h"
 #include "faults/fuzz/fuzz.h"
-#include "stores/mysql/dialect.h"
-#include "stores/postgres/dialect.h"
-#include "stores/shared/database/admin/sweep.h"
-#include "stores/shared/database/database.h"
-#include "stores/sqlite/locks/transaction.h"
+#include "stores/sql/mysql/dialect.h"
+#include "stores/sql/postgres/dialect.h"
+#include "stores/sql/server/admin/sweep.h"
+#include "stores/sql/server/database.h"
+#include "stores/sql/sqlite/locks/transaction.h"
 
 #define REQUESTS_MAX 24
 #define CLAIMS 4
@@ -518,7 +518,7 @@ static void fuzz_database_engine(uint8_t choice)
     hf__db_close(&db);
 }
 
-/* ---- The engine of stores/sqlite --------------------------------------------------------------------------------- */
+/* ---- The engine of stores/sql/sqlite ----------------------------------------------------------------------------- */
 
 static int run_transaction(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes)
 {

@@ -2,9 +2,9 @@
 /* Arbitrary bytes as a zone file and as a rule in $TZ. The days of a zone that is accepted must follow each other. */
 #include <string.h>
 
-#include "base/time/calendar.h"
 #include "faults/fuzz/file.h"
 #include "faults/fuzz/fuzz.h"
+#include "jobs/calendar/calendar.h"
 
 #define DAY_MS INT64_C(86400000)
 

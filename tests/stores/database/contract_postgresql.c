@@ -5,7 +5,7 @@
 
 #include "internals.h"
 #include "stores/conformance/suite.h"
-#include "stores/postgres/errors.h"
+#include "stores/sql/postgres/errors.h"
 
 extern const hf_store_ops hf__postgresql_ops;
 

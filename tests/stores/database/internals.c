@@ -9,10 +9,10 @@
 #include "base/time/clock.h"
 #include "internals.h"
 #include "stores/conformance/suite.h"
-#include "stores/shared/database/admin/sweep.h"
-#include "stores/shared/database/client/round_trip.h"
-#include "stores/shared/database/database.h"
-#include "stores/shared/database/driver/statements.h"
+#include "stores/sql/server/admin/sweep.h"
+#include "stores/sql/server/client/round_trip.h"
+#include "stores/sql/server/database.h"
+#include "stores/sql/server/driver/statements.h"
 
 static suite_spec spec;
 static party     *a, *b;

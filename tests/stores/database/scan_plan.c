@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "base/time/clock.h"
-#include "stores/shared/database/client/scan_plan.h"
+#include "stores/sql/server/client/scan_plan.h"
 
 #define MS INT64_C(1000)
 

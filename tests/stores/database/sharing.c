@@ -13,7 +13,7 @@
 #include "core/machines/acquire.h"
 #include "fixture.h"
 #include "lib/proxy.h"
-#include "stores/shared/database/groups/group.h"
+#include "stores/sql/server/groups/group.h"
 
 #define CALLS 40
 #define PATIENCE_MS 60000

@@ -8,7 +8,7 @@
 
 #include "base/time/clock.h"
 #include "base/url/url.h"
-#include "stores/shared/record/state.h"
+#include "stores/kubernetes/record/state.h"
 
 extern const hf_store_ops hf__kubernetes_ops;
 

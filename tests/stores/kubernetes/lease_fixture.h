@@ -10,7 +10,7 @@
 
 #include "stores/conformance/suite.h"
 #include "stores/kubernetes/client/client.h"
-#include "stores/shared/record/backend.h"
+#include "stores/kubernetes/record/backend.h"
 
 #define WAIT_MS 30000 /* only a failing case waits this long */
 

@@ -7,7 +7,7 @@
 
 #include "base/time/clock.h"
 #include "lease_fixture.h"
-#include "stores/shared/record/state.h"
+#include "stores/kubernetes/record/state.h"
 
 #define HOUR_MS 3600000
 #define DAY_US (INT64_C(86400) * HF_US_PER_S)

@@ -5,9 +5,9 @@
 
 #include "base/time/clock.h"
 #include "lib/apitest.h"
-#include "stores/shared/record/crowd.h"
-#include "stores/shared/record/format.h"
-#include "stores/shared/record/rules.h"
+#include "stores/kubernetes/record/crowd.h"
+#include "stores/kubernetes/record/format.h"
+#include "stores/kubernetes/record/rules.h"
 
 #define START_US (INT64_C(1800000000) * HF_US_PER_S)
 #define SKEW_MS 1000

@@ -13,7 +13,7 @@
 
 #include <cmocka.h>
 
-#include "stores/shared/sql/queue.h"
+#include "stores/sql/queue/queue.h"
 
 /* "3: A1 B1 C3" */
 static hf__queue parse(const char *text)

@@ -13,9 +13,9 @@
 #include "base/time/clock.h"
 #include "base/url/url.h"
 #include "fixture.h"
-#include "stores/sqlite/check.h"
-#include "stores/sqlite/connection/conn.h"
-#include "stores/sqlite/files/path.h"
+#include "stores/sql/sqlite/check.h"
+#include "stores/sql/sqlite/connection/conn.h"
+#include "stores/sql/sqlite/files/path.h"
 
 static void a_foreign_file_is_refused_and_untouched(void **state)
 {

@@ -17,8 +17,8 @@
 #include "fixture.h"
 #include "helper.h"
 #include "roles.h"
-#include "stores/sqlite/files/fifo.h"
-#include "stores/sqlite/files/path.h"
+#include "stores/sql/sqlite/files/fifo.h"
+#include "stores/sql/sqlite/files/path.h"
 
 /* ---- Permissions ------------------------------------------------------------------------------------------------- */
 

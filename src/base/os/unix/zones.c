@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* These systems have zone files, which base/time/zone.c reads. See zones.h. */
+/* These systems have zone files, which jobs/calendar/zone.c reads. See zones.h. */
 #include "base/os/zones.h"
 
 const char hf__os_zone_source[] = ", which needs the package tzdata";

@@ -14,7 +14,7 @@
 #include "base/io/resolve.h"
 #include "base/threads/thread.h"
 #include "base/time/clock.h"
-#include "stores/shared/transport/socket.h"
+#include "stores/net/socket.h"
 
 /* The times of a connection that is being opened. */
 typedef struct steps {

@@ -5,7 +5,7 @@
 
 #include "base/buffer.h"
 #include "base/url/host_list.h"
-#include "stores/shared/transport/stream.h"
+#include "stores/net/stream.h"
 
 typedef struct hf__etcd_endpoint {
     const hf__host_port  *host;

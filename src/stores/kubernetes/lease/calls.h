@@ -8,7 +8,7 @@
 #define HF_KUBERNETES_LEASE_CALLS_H
 
 #include "stores/kubernetes/client/client.h"
-#include "stores/shared/record/backend.h"
+#include "stores/kubernetes/record/backend.h"
 
 int hf__lease_get(hf__kube_client *client, const char *name, hf__record *record, hf__record_deadline deadline,
                   hf_error *err);

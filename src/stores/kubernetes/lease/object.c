@@ -14,8 +14,8 @@
 #include "base/sha256.h"
 #include "base/time/clock.h"
 #include "base/time/date.h"
+#include "stores/kubernetes/record/format.h"
 #include "stores/shared/json.h"
-#include "stores/shared/record/format.h"
 
 #define RECORD_KEY "holdfast/record"
 #define HOLDER_KEY "holdfast/holder" /* the holderIdentity that Holdfast wrote; any other is foreign */

@@ -7,7 +7,7 @@
 #define HF_KUBERNETES_LEASE_OBJECT_H
 
 #include "stores/kubernetes/client/client.h"
-#include "stores/shared/record/record.h"
+#include "stores/kubernetes/record/record.h"
 
 #define HF__LEASE_NAME_SIZE HF__KUBE_NAME_SIZE
 

@@ -9,7 +9,7 @@
 #include <pthread.h>
 
 #include "stores/kubernetes/client/client.h"
-#include "stores/shared/record/term.h"
+#include "stores/kubernetes/record/term.h"
 
 typedef struct hf__lease_sweeper {
     hf__kube_client *client;

@@ -12,10 +12,10 @@
 #include <string.h>
 
 #include "base/time/clock.h"
+#include "stores/net/socket.h"
 #include "stores/redis/net/connection.h"
 #include "stores/redis/protocol/reply.h"
 #include "stores/redis/sentinel/sentinel.h"
-#include "stores/shared/transport/socket.h"
 
 #define SLOW_DOWN_MS 10000 /* the default lease of 30 s is renewed every 10 s */
 #define TRY_MS 1000        /* how much slower than the master a replica may answer */

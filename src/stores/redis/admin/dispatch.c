@@ -11,10 +11,10 @@
 #include "base/error.h"
 #include "base/id.h"
 #include "base/time/clock.h"
+#include "stores/net/socket.h"
 #include "stores/redis/admin/admin.h"
 #include "stores/redis/routing/cluster.h"
 #include "stores/redis/routing/single.h"
-#include "stores/shared/transport/socket.h"
 
 #define PAUSE_MS 20
 #define TRIES_MIN 3 /* for one name, however far away the nodes are */

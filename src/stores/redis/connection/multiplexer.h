@@ -26,11 +26,11 @@
 #include <hiredis/hiredis.h>
 #include <holdfast/store.h>
 
+#include "stores/net/event_loop.h"
 #include "stores/redis/connection/command.h"
 #include "stores/redis/net/connection.h"
 #include "stores/redis/protocol/config.h"
 #include "stores/redis/protocol/script.h"
-#include "stores/shared/transport/event_loop.h"
 
 typedef struct hf__multiplexer hf__multiplexer;
 

@@ -13,8 +13,8 @@
 
 #include "base/error.h"
 #include "base/time/clock.h"
+#include "stores/net/socket.h"
 #include "stores/redis/connection/lending.h"
-#include "stores/shared/transport/socket.h"
 
 #define BATCH 64
 #define WAKES 64

@@ -11,10 +11,10 @@
 
 #include <holdfast/store.h>
 
+#include "stores/net/event_loop.h"
 #include "stores/redis/connection/multiplexer.h"
 #include "stores/redis/net/endpoint.h"
 #include "stores/redis/protocol/config.h"
-#include "stores/shared/transport/event_loop.h"
 
 typedef struct hf__wait_pool hf__wait_pool;
 

@@ -16,8 +16,8 @@
 #include <stdint.h>
 
 #include "base/table.h"
+#include "stores/net/event_loop.h"
 #include "stores/redis/connection/multiplexer.h"
-#include "stores/shared/transport/event_loop.h"
 
 struct hf__redis;
 typedef struct hf__fair_entry hf__fair_entry;

@@ -12,7 +12,7 @@
 #include "base/error.h"
 #include "base/io/resolve.h"
 #include "base/time/clock.h"
-#include "stores/shared/transport/socket.h"
+#include "stores/net/socket.h"
 
 typedef struct lookup {
     const hf__host_port *host;

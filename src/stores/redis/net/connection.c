@@ -19,10 +19,10 @@
 #include "base/os/socket.h"
 #include "base/os/socket_io.h"
 #include "base/time/clock.h"
+#include "stores/net/socket.h"
+#include "stores/net/stream.h"
 #include "stores/redis/net/addresses.h"
 #include "stores/redis/protocol/reader.h"
-#include "stores/shared/transport/socket.h"
-#include "stores/shared/transport/stream.h"
 
 #define STAGGER_US (250 * HF_US_PER_MS) /* the most time between two candidates, as in RFC 8305 */
 #define STAGGERED_HOSTS 8               /* so many hosts have their turn within half the timeout */

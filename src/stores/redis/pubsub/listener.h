@@ -34,9 +34,9 @@
 
 #include <holdfast/store.h>
 
+#include "stores/net/event_loop.h"
 #include "stores/redis/connection/multiplexer.h"
 #include "stores/redis/protocol/config.h"
-#include "stores/shared/transport/event_loop.h"
 
 typedef struct hf__listener hf__listener;
 

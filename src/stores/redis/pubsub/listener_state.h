@@ -12,12 +12,12 @@
 #include <stdatomic.h>
 
 #include "base/os/wakeup.h"
+#include "stores/net/event_loop.h"
 #include "stores/redis/connection/multiplexer.h"
 #include "stores/redis/net/connection.h"
 #include "stores/redis/net/reconnect.h"
 #include "stores/redis/pubsub/messages.h"
 #include "stores/redis/pubsub/subscriptions.h"
-#include "stores/shared/transport/event_loop.h"
 
 typedef struct hf__listener {
     const hf__redis_config *config;

@@ -16,12 +16,12 @@
 #include "base/name.h"
 #include "base/table.h"
 #include "base/time/clock.h"
+#include "stores/net/socket.h"
 #include "stores/redis/connection/errors.h"
 #include "stores/redis/connection/wait_pool.h"
 #include "stores/redis/protocol/resp.h"
 #include "stores/redis/routing/routed_command.h"
 #include "stores/redis/routing/topology_refresh.h"
-#include "stores/shared/transport/socket.h"
 
 #define HF__PEER_KEY 272 /* "host:port" */
 

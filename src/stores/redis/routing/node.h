@@ -11,12 +11,12 @@
 
 #include <holdfast/store.h>
 
+#include "stores/net/event_loop.h"
 #include "stores/redis/connection/multiplexer.h"
 #include "stores/redis/net/endpoint.h"
 #include "stores/redis/protocol/config.h"
 #include "stores/redis/pubsub/listener.h"
 #include "stores/shared/renewal_pace.h"
-#include "stores/shared/transport/event_loop.h"
 
 typedef struct hf__node {
     hf__endpoint     endpoint;

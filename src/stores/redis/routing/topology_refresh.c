@@ -8,8 +8,8 @@
 
 #include "base/error.h"
 #include "base/time/clock.h"
+#include "stores/net/socket.h"
 #include "stores/redis/connection/errors.h"
-#include "stores/shared/transport/socket.h"
 
 #define FIRST_TIMEOUT_MS 250 /* after this, the refresh tries another node */
 #define DOUBLINGS_MAX 16

@@ -16,10 +16,10 @@
 
 #include <holdfast/store.h>
 
+#include "stores/net/event_loop.h"
 #include "stores/redis/net/endpoint.h"
 #include "stores/redis/protocol/config.h"
 #include "stores/redis/sentinel/vote.h"
-#include "stores/shared/transport/event_loop.h"
 
 #define HF__SENTINELS_MAX 24
 

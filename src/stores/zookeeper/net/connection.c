@@ -10,7 +10,7 @@
 
 #include "base/error.h"
 #include "base/time/clock.h"
-#include "stores/shared/transport/socket.h"
+#include "stores/net/socket.h"
 
 #define KEPT_MAX 65536 /* an empty buffer that is larger than this is freed */
 

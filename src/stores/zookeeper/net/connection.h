@@ -3,7 +3,7 @@
 #ifndef HF_ZOOKEEPER_NET_CONNECTION_H
 #define HF_ZOOKEEPER_NET_CONNECTION_H
 
-#include "stores/shared/transport/stream.h"
+#include "stores/net/stream.h"
 #include "stores/zookeeper/net/hosts.h"
 #include "stores/zookeeper/protocol/wire.h"
 

@@ -8,7 +8,7 @@
 #include "base/error.h"
 #include "base/os/poll.h"
 #include "base/time/clock.h"
-#include "stores/shared/transport/socket.h"
+#include "stores/net/socket.h"
 
 #define CONNECT_MIN_MS 500 /* for TCP's handshake */
 #define STAGGER_DIVISOR 4  /* of the server timeout */

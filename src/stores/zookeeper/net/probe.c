@@ -11,7 +11,7 @@
 
 #include "base/buffer.h"
 #include "base/time/clock.h"
-#include "stores/shared/transport/socket.h"
+#include "stores/net/socket.h"
 
 #define QUIET_MS 300 /* a server that rejects a connection has closed it by then */
 #define ENVIRONMENT_MAX 65536

@@ -9,7 +9,7 @@
 
 #include "base/threads/thread.h"
 #include "base/time/clock.h"
-#include "stores/shared/transport/socket.h"
+#include "stores/net/socket.h"
 #include "stores/zookeeper/session/events.h"
 
 #define SLICE_US (HF__SOCKET_SLICE_MS * HF_US_PER_MS)

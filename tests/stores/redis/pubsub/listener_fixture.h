@@ -12,10 +12,10 @@
 
 #include "lib/proxy.h"
 #include "lib/redis_server.h"
+#include "stores/net/event_loop.h"
 #include "stores/redis/protocol/config.h"
 #include "stores/redis/protocol/layout.h"
 #include "stores/redis/pubsub/listener.h"
-#include "stores/shared/transport/event_loop.h"
 
 #define SERVER_TIMEOUT_MS 1500 /* on the slow clock */
 

@@ -1,0 +1,10 @@
+/* SPDX-License-Identifier: MIT */
+/* Listings of claims and of marks. */
+#ifndef HF_RECORD_LIST_H
+#define HF_RECORD_LIST_H
+
+#include "stores/kubernetes/record/state.h"
+
+int hf__record_list(hf__record_store *store, hf_request *request);
+
+#endif

@@ -1,0 +1,10 @@
+/* SPDX-License-Identifier: MIT */
+/* Whether MySQL keeps each commit through a crash and a failover, and is the only server that takes writes. */
+#ifndef HF_STORES_MYSQL_SURVEY_H
+#define HF_STORES_MYSQL_SURVEY_H
+
+#include "stores/sql/server/driver/survey.h"
+
+void hf__my_survey(const hf__survey *survey);
+
+#endif
