@@ -92,6 +92,8 @@ add_executable(holdfast_cli
   $<IF:$<BOOL:${HF_HAVE_MALLINFO2}>,bench/heap_glibc.c,bench/heap_unknown.c>)
 target_include_directories(holdfast_cli PRIVATE ${CMAKE_CURRENT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/src)
 target_link_libraries(holdfast_cli PRIVATE Holdfast::holdfast PkgConfig::SMARTCOLS)
+# assert() is active in the same builds as the library's assertions.
+target_compile_options(holdfast_cli PRIVATE $<IF:$<BOOL:${HF_ASSERTS}>,-UNDEBUG,-DNDEBUG>)
 add_subdirectory(monitor)
 add_subdirectory(serve)
 

@@ -109,12 +109,11 @@ static int look(hf_client *client, const struct admin_options *options, struct l
     if (strcmp(now.state, last->state) != 0 || now.identity != last->identity)
         print_line(options->json, now.state, status == HF_OK && holders != NULL ? holders : "");
     free(holders);
-    bool has_begun = last->state[0] != '\0';
+    enum patience patience = last->state[0] != '\0' ? PATIENCE_BEGUN : PATIENCE_FRESH;
     *last = now;
     if (fflush(stdout) != 0)
         return log_errno("cannot write to standard output");
-    return status == HF_OK || store_is_down(status) || (has_begun && hf_error_is_temporary(&err)) ? -1
-                                                                                                  : log_error(&err);
+    return status == HF_OK || store_may_recover(status, &err, patience) ? -1 : log_error(&err);
 }
 
 int follow(hf_client *client, const struct admin_options *options)

@@ -104,6 +104,11 @@ bool store_is_down(int status)
     return status == HF_EUNREACHABLE || status == HF_ENOQUORUM;
 }
 
+bool store_may_recover(int status, const hf_error *err, enum patience patience)
+{
+    return store_is_down(status) || (patience == PATIENCE_BEGUN && status < 0 && hf_error_is_temporary(err));
+}
+
 /* -n says nothing of the patience with a program that fetches a password. */
 int64_t store_pipe_wait_ms(int64_t wait_ms)
 {

@@ -3,7 +3,7 @@
 #ifndef CLI_STORE_H
 #define CLI_STORE_H
 
-#include <stdbool.h>
+#include <stdint.h>
 
 #include <holdfast.h>
 
@@ -31,8 +31,17 @@ struct store_origin {
 
 struct store_origin store_origin(void);
 
-/* Returns true for a failure that a retry may outlast. */
+/* Returns true for an outage: the store is unreachable, or has no majority of its servers. */
 bool store_is_down(int status);
+
+/* Which failures of the store a caller outlasts. The library has the same rule inside one acquire (contract 31). */
+enum patience : uint8_t {
+    PATIENCE_FRESH, /* only an outage. A store that refuses a first request may be the wrong one, so the user is told */
+    PATIENCE_BEGUN, /* also a store that is full or read-only, because the caller has waited or holds something */
+};
+
+/* Returns true if a caller with this patience should repeat its request. `err` is read only after a failure. */
+bool store_may_recover(int status, const hf_error *err, enum patience patience);
 
 /* Returns how long a password file or kubeconfig that is a pipe may take, with this -w; 0: any time. */
 int64_t store_pipe_wait_ms(int64_t wait_ms);

@@ -78,8 +78,8 @@ static int open_client(struct run *run, const hf_client_options *options, int *e
     for (bool first = true;; first = false) {
         int     status = open_once(run, options, err);
         int64_t left_ms = run_wait_left_ms(run);
-        bool    has_begun = !first || run->options.standby;
-        bool    may_pass = store_is_down(status) || (has_begun && status < 0 && hf_error_is_temporary(err));
+        bool    may_pass =
+            store_may_recover(status, err, first && !run->options.standby ? PATIENCE_FRESH : PATIENCE_BEGUN);
         if (first && may_pass)
             until_ms = announce_wait_for_store(run, err);
         bool waits = left_ms != HF_FOREVER ? left_ms > 0 : run->options.standby || clock_epoch_ms() < until_ms;

@@ -2,7 +2,24 @@
 /*
  * Acquires the lock and its companions. The main thread polls the client, the signals and the guardian in one loop, so
  * a signal cancels the wait at once and leaves no entry in the queue.
+ *
+ * The library waits within one acquire. But a run may need several acquires and other requests, so it has loops of its
+ * own. Each repeats its step if may_pass() says so, with a patience of common/store.h:
+ *
+ *   loop               repeats                               patience     until
+ *   forget_mark        the removal of a mark for --force     the wait's   -w ends
+ *   await_lock         the acquire, after a failure          the wait's   -w ends
+ *   acquire_in_turn    the acquire of --queue, likewise      the wait's   -w ends
+ *   try_reader         a reader's first acquire, likewise    the wait's   -w ends
+ *   take_over_place    the acquire of --supersede's place    the wait's   -w ends
+ *   write_record       the record of --supersede             begun        -w ends, or the place is lost
+ *   confirm_place      the check of that place               begun        the place is lost
+ *   acquire_numbers    the acquire of a permit's numbers     begun        -w and 2 s end, or the permit is lost
+ *   acquire_all        the permit together with its numbers  begun        -w ends
+ *
+ * A loop that repeats only after a failure asks store_may_recover() instead, and passes HF_BUSY on to its caller.
  */
+#include <assert.h>
 #include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
@@ -35,14 +52,13 @@ struct wait {
     struct run      *run;
     struct display   display;
     struct long_wait long_wait;
-    int              ended_by; /* the signal that cancelled the wait, SIGKILL if the guardian died, or 0 */
-    bool             queue_full;
-    bool             has_begun; /* a busy lock or an outage has made it wait */
+    enum patience    patience;   /* PATIENCE_BEGUN from the first HF_BUSY or outage on */
+    int              ended_by;   /* the signal that cancelled the wait, SIGKILL if the guardian died, or 0 */
+    bool             queue_full; /* the last search for a place of --queue found none */
 
-    /* The last acquire. */
-    bool     done;
-    int      status;
-    hf_error err;
+    bool     is_pending; /* an acquire has been started, and on_acquire_done() has not run yet */
+    int      status;     /* of the last acquire */
+    hf_error err;        /* of the last step that has not succeeded, whether an acquire or another request */
 };
 
 int64_t run_wait_left_ms(const struct run *run)
@@ -61,21 +77,17 @@ int run_ended(const struct run *run, struct outcome *outcome, int ended_by)
     return CODE_SIGNAL + ended_by;
 }
 
-static bool is_temporary(int status)
+/* Whether a later try may succeed: a rival may release the name, or the store may recover. */
+static bool may_pass(const struct wait *wait, int status, enum patience patience)
 {
-    return status == HF_BUSY || store_is_down(status);
+    return status == HF_BUSY || store_may_recover(status, &wait->err, patience);
 }
 
-/* For a caller that has begun to wait, which also outlasts a store that is full. */
-static bool may_pass(const struct wait *wait, int status)
+/* Call it with the status of each request that can wait. */
+static void update_patience(struct wait *wait, int status)
 {
-    return status == HF_BUSY || (status < 0 && hf_error_is_temporary(&wait->err));
-}
-
-/* The refusal of a first request is reported at once. */
-static bool outlasts(const struct wait *wait, int status)
-{
-    return store_is_down(status) || (wait->has_begun && status < 0 && hf_error_is_temporary(&wait->err));
+    if (may_pass(wait, status, PATIENCE_FRESH))
+        wait->patience = PATIENCE_BEGUN;
 }
 
 /* A signal ends the pause, and stays pending for the next acquire. */
@@ -84,23 +96,14 @@ static void pause_for(const struct run *run, int pause_ms)
     poll(&(struct pollfd){run->signals.fd, POLLIN, 0}, 1, pause_ms);
 }
 
-/* Returns a pending signal that ends the wait, or 0. */
-static int next_signal(const struct run *run)
-{
-    int number;
-
-    while (signals_is_reload(&run->signals, number = signals_next(&run->signals)))
-        ;
-    return number;
-}
-
 static void on_acquire_done(hf_lock *lock, int status, const hf_grant *grant, const hf_error *err, void *arg)
 {
     struct wait *wait = arg;
 
-    wait->done = true;
+    assert(wait->is_pending && "an acquire ends once, and inside await()");
+    wait->is_pending = false;
     wait->status = status;
-    wait->has_begun = wait->has_begun || is_temporary(status);
+    update_patience(wait, status);
     if (status == HF_OK && lock == wait->run->lock)
         wait->run->grant = *grant;
     if (err != NULL)
@@ -128,9 +131,9 @@ static void await(struct wait *wait, hf_lock *lock, int fd)
     struct run   *run = wait->run;
     struct pollfd fds[] = {{fd, POLLIN, 0}, {run->signals.fd, POLLIN, 0}, {run->guardian.socket, POLLIN, 0}};
 
-    for (wait->done = false; !wait->done;) {
+    for (wait->is_pending = true; wait->is_pending;) {
         poll(fds, 3, wait->ended_by != 0 ? -1 : tick(wait));
-        int number = (fds[1].revents & POLLIN) ? next_signal(run) : 0;
+        int number = (fds[1].revents & POLLIN) ? signals_next_ending(&run->signals) : 0;
         if (run->place != NULL && lock == run->lock && hf_left(run->place) == 0)
             hf_cancel(lock);
         if (number == 0 && fds[2].revents != 0)
@@ -249,9 +252,10 @@ static int try_reader(struct wait *wait, int64_t wait_ms, struct outer_reader *o
     struct run *run = wait->run;
 
     for (;; pause_for(run, PAUSE_MAX_MS)) {
-        int status = acquire(wait, run->lock, MIN(wait_ms, run_wait_left_ms(run)));
-        int listed = status == HF_BUSY ? nested_find_reader(run->client, run->options.name, outer) : status;
-        if (!(store_is_down(listed) || outlasts(wait, status)) || run_wait_left_ms(run) == 0)
+        int  status = acquire(wait, run->lock, MIN(wait_ms, run_wait_left_ms(run)));
+        int  listed = status == HF_BUSY ? nested_find_reader(run->client, run->options.name, outer) : status;
+        bool repeats = store_is_down(listed) || store_may_recover(status, &wait->err, wait->patience);
+        if (!repeats || run_wait_left_ms(run) == 0)
             return status;
     }
 }
@@ -273,11 +277,12 @@ static int take_over_place(struct wait *wait)
 
     for (;;) {
         int status = acquire_companion(wait, &run->place, COMPANION_QUEUE, 0, HF_NOWAIT);
-        if (!(status == HF_BUSY || outlasts(wait, status)) || run_wait_left_ms(run) == 0)
+        if (!may_pass(wait, status, wait->patience) || run_wait_left_ms(run) == 0)
             return status;
+        assert(wait->patience == PATIENCE_BEGUN && "a caller that repeats an acquire has begun to wait");
         if (status == HF_BUSY)
             status = supersede_remove_older(run, &wait->err);
-        if (status != HF_OK && !may_pass(wait, status))
+        if (status != HF_OK && !may_pass(wait, status, wait->patience))
             return status;
         if (status != HF_OK)
             pause_for(run, status == HF_BUSY ? RIVAL_PAUSE_MS : PAUSE_MAX_MS);
@@ -300,11 +305,12 @@ static int write_record(struct wait *wait)
     struct run *run = wait->run;
     int         status;
 
-    while (may_pass(wait, status = try_record(wait))) {
+    assert(run->place != NULL && "only the holder of the place writes the record");
+    while (may_pass(wait, status = try_record(wait), PATIENCE_BEGUN)) {
         if (run_wait_left_ms(run) == 0)
             return status;
         pause_for(run, status == HF_BUSY ? RIVAL_PAUSE_MS : PAUSE_MAX_MS);
-        if ((wait->ended_by = next_signal(run)) != 0 || hf_left(run->place) == 0)
+        if ((wait->ended_by = signals_next_ending(&run->signals)) != 0 || hf_left(run->place) == 0)
             return HF_CANCELLED;
     }
     if ((status != HF_EREFUSED && status != HF_EUNSUPPORTED) || run->options.sequence >= 0)
@@ -320,17 +326,19 @@ static int become_newest(struct wait *wait)
     return status == HF_OK ? write_record(wait) : status;
 }
 
-/* To the library each acquire is a first request, although this caller may have waited before. */
+/* The library repeats the attempts of an acquire until -w ends, but takes each acquire for a fresh one. So only a
+ * caller that has begun to wait before this acquire must repeat it. */
 static int await_lock(struct wait *wait)
 {
     struct run *run = wait->run;
-    bool        has_begun = wait->has_begun;
-    int         status;
 
-    while (outlasts(wait, status = acquire(wait, run->lock, run_wait_left_ms(run))) && has_begun &&
-           run_wait_left_ms(run) > 0)
-        pause_for(run, PAUSE_MAX_MS);
-    return status;
+    if (wait->patience == PATIENCE_FRESH)
+        return acquire(wait, run->lock, run_wait_left_ms(run));
+    for (;; pause_for(run, PAUSE_MAX_MS)) {
+        int status = acquire(wait, run->lock, run_wait_left_ms(run));
+        if (!store_may_recover(status, &wait->err, wait->patience) || run_wait_left_ms(run) == 0)
+            return status;
+    }
 }
 
 static int acquire_from_place(struct wait *wait)
@@ -347,7 +355,7 @@ static int confirm_place(struct wait *wait)
     hf_lock *place = wait->run->place;
     int      status;
 
-    while (may_pass(wait, status = hf_renew(place, 0, &wait->err)) && hf_left(place) > 0)
+    while (may_pass(wait, status = hf_renew(place, 0, &wait->err), PATIENCE_BEGUN) && hf_left(place) > 0)
         poll(NULL, 0, LAST_PLACE_MS);
     if (status != HF_OK)
         hf_release(wait->run->lock, NULL);
@@ -369,12 +377,13 @@ static int acquire_superseding(struct wait *wait)
     return status;
 }
 
-/* To systemd, a standby is ready when it has to wait. If the lock is free, the command says when it is ready. */
+/* To systemd, a standby is ready when it has to wait. If the lock is free, the command says when it is ready.
+ * A standby outlasts a full store too, if only by another turn. */
 static int acquire_or_stand_by(struct wait *wait)
 {
     int status = acquire(wait, wait->run->lock, HF_NOWAIT);
 
-    if (may_pass(wait, status))
+    if (may_pass(wait, status, PATIENCE_BEGUN))
         notify_standing_by();
     return status;
 }
@@ -382,18 +391,20 @@ static int acquire_or_stand_by(struct wait *wait)
 static int acquire_in_turn(struct wait *wait)
 {
     struct run *run = wait->run;
-    int         status;
 
     if (run->options.supersede)
         return acquire_superseding(wait);
     if (run->options.queue < 0 || run_wait_left_ms(run) == HF_NOWAIT)
         return await_lock(wait);
-    while (outlasts(wait, status = acquire_queued(wait)) && run_wait_left_ms(run) > 0)
-        pause_for(run, PAUSE_MAX_MS);
-    return status;
+    for (;; pause_for(run, PAUSE_MAX_MS)) {
+        int status = acquire_queued(wait);
+        if (!store_may_recover(status, &wait->err, wait->patience) || run_wait_left_ms(run) == 0)
+            return status;
+    }
 }
 
-/* Two kinds of caller must first learn whether they will have to wait. */
+/* A standby under systemd and a reader must first learn whether they will have to wait. HF_BUSY means that they will,
+ * or that nobody has asked. */
 static int acquire_lock(struct wait *wait)
 {
     const struct run *run = wait->run;
@@ -403,9 +414,9 @@ static int acquire_lock(struct wait *wait)
         return acquire_in_turn(wait);
     if (run->options.standby && notify_is_active())
         status = acquire_or_stand_by(wait);
-    if (run->options.kind == RUN_READER && is_temporary(status))
+    if (run->options.kind == RUN_READER && may_pass(wait, status, wait->patience))
         status = acquire_or_borrow(wait);
-    if (status != HF_BUSY && (!outlasts(wait, status) || run_wait_left_ms(run) == 0))
+    if (status != HF_BUSY && (!may_pass(wait, status, wait->patience) || run_wait_left_ms(run) == 0))
         return status;
     return acquire_in_turn(wait);
 }
@@ -436,12 +447,13 @@ static int acquire_numbers(struct wait *wait)
     int64_t     at_least_until_us = clock_now_us() + NUMBER_WAIT_US;
     int         status, pause_ms = 5;
 
-    while (may_pass(wait, status = try_numbers(wait)) && hf_left(run->lock) > 0 &&
+    assert(run->numbers.count == 0 && "a permit begins without numbers");
+    while (may_pass(wait, status = try_numbers(wait), PATIENCE_BEGUN) && hf_left(run->lock) > 0 &&
            (run_wait_left_ms(run) > 0 || clock_now_us() < at_least_until_us)) {
         pause_ms = 2 * pause_ms < PAUSE_MAX_MS ? 2 * pause_ms : PAUSE_MAX_MS;
         pause_for(run, pause_ms);
     }
-    if (status != HF_EREFUSED || may_pass(wait, status))
+    if (status != HF_EREFUSED || may_pass(wait, status, PATIENCE_BEGUN))
         return status;
     /* The account may use the semaphore, but not the names of its companions. */
     if (!run->options.quiet)
@@ -463,7 +475,7 @@ static int acquire_all(struct wait *wait)
         status = acquire_numbers(wait);
         if (status != HF_OK)
             hf_release(wait->run->lock, NULL);
-    } while (may_pass(wait, status) && run_wait_left_ms(wait->run) > 0);
+    } while (may_pass(wait, status, PATIENCE_BEGUN) && run_wait_left_ms(wait->run) > 0);
     return status;
 }
 
@@ -474,12 +486,12 @@ static int forget_mark(struct wait *wait)
 
     do {
         status = force_forget(run->lock, run_wait_left_ms(run), &run->signals, &wait->ended_by, &wait->err);
-        wait->has_begun = wait->has_begun || is_temporary(status);
-        if (outlasts(wait, status))
+        update_patience(wait, status);
+        if (store_may_recover(status, &wait->err, wait->patience))
             pause_for(run, PAUSE_MAX_MS);
         if (wait->ended_by == 0)
-            wait->ended_by = next_signal(run);
-    } while ((status == HF_BUSY || outlasts(wait, status)) && wait->ended_by == 0 && run_wait_left_ms(run) > 0);
+            wait->ended_by = signals_next_ending(&run->signals);
+    } while (may_pass(wait, status, wait->patience) && wait->ended_by == 0 && run_wait_left_ms(run) > 0);
     return wait->ended_by != 0 ? HF_CANCELLED : status;
 }
 
@@ -537,6 +549,7 @@ int run_wait(struct run *run, struct outcome *outcome)
     int status = run->options.force ? forget_mark(&wait) : HF_OK;
     if (status == HF_OK)
         status = acquire_all(&wait);
+    assert((status != HF_OK || wait.ended_by == 0) && "a wait that a signal has ended does not succeed");
     long_wait_end(&wait.long_wait);
     display_end(&wait.display);
     if (status != HF_OK)
