@@ -2,6 +2,7 @@
 /* See drain.h. */
 #include "run/supervision/drain.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <limits.h>
 #include <string.h>
@@ -23,18 +24,43 @@
 #define CODE_TIMED_OUT 124 /* of timeout(1) */
 #define TEXT_SIZE 80
 
-static void await_members(struct drain *drain, bool reports)
+/* What one step of an active drain has seen of the job. */
+struct census {
+    struct pids left;      /* the members that are the guardian's children */
+    bool        is_listed; /* /proc has listed them all */
+    bool        has_group; /* the command's process group still has a process */
+};
+
+static bool awaits_leftovers(const struct drain *drain)
 {
-    drain->awaits = true;
+    return drain->awaits == AWAITS_BACKGROUND || drain->awaits == AWAITS_REMAINS;
+}
+
+static void assert_state([[maybe_unused]] const struct drain *drain)
+{
+    assert((drain->phase != DRAIN_BEFORE || drain->awaits == AWAITS_NONE || drain->stop != 0) &&
+           "while the command runs, only a termination signal decides what is awaited");
+    assert((drain->members.background_of != 0) ==
+               (drain->awaits == AWAITS_BACKGROUND || (drain->awaits == AWAITS_NONE && drain->phase != DRAIN_BEFORE)) &&
+           "the job is only the command's group if the command has exited by itself, without --forking");
+    assert((drain->awaits != AWAITS_DAEMON || drain->members.forking) && "only --forking has a daemon");
+    assert((drain->awaits == AWAITS_REMAINS || (drain->stop == 0 && drain->kill_us == 0)) &&
+           "only the remains of a stopped or killed command get signals from the drain");
+    assert((awaits_leftovers(drain) || drain->post_us == 0) && "only leftovers are shown to other clients");
+}
+
+static void await_members(struct drain *drain, enum drain_awaits awaits, bool reports)
+{
+    assert((drain->awaits == AWAITS_NONE || awaits == AWAITS_REMAINS) && "only a stop changes what is awaited");
+    drain->awaits = awaits;
     drain->report_us = reports ? clock_now_us() + REPORT_AFTER_US : 0;
     atomic_store(&drain->run->guardian.page->drains, true);
 }
 
 /* `is_usual`: they have got a signal to stop, or were started in the background. */
-static void await_leftovers(struct drain *drain, bool is_usual)
+static void await_leftovers(struct drain *drain, enum drain_awaits awaits, bool is_usual)
 {
-    await_members(drain, true);
-    drain->has_leftovers = true;
+    await_members(drain, awaits, true);
     drain->post_us = drain->report_us;
     if (is_usual && drain->run->options.quiet)
         drain->report_us = clock_now_us() + QUIET_STOP_US;
@@ -46,7 +72,7 @@ void drain_note_stop(struct drain *drain, int number)
     drain->members.background_of = 0;
     pids_free(&drain->members.told);
     members_note_sessions(&drain->members);
-    await_leftovers(drain, true);
+    await_leftovers(drain, AWAITS_REMAINS, true);
 }
 
 /* A shell or timeout(1) tells by its exit code that its command has died. But git exits with the code of SIGHUP after a
@@ -67,16 +93,10 @@ static void await_background(struct drain *drain)
     drain->members.background_of = drain->group;
     members_note_sessions(&drain->members);
     if (!members_add_children(&drain->members, drain->members.guardian, &left) || left.count > 0)
-        await_leftovers(drain, true);
-    if (drain->awaits && drain->run->options.mode == MODE_ONCE)
+        await_leftovers(drain, AWAITS_BACKGROUND, true);
+    if (drain->awaits == AWAITS_BACKGROUND && drain->run->options.mode == MODE_ONCE)
         terminal_take(&drain->run->terminal, drain->group, false);
     pids_free(&left);
-}
-
-/* What a healthy command has started in the background is never killed. */
-static bool kills_leftovers(const struct drain *drain)
-{
-    return drain->run->options.kill_leftovers && drain->members.background_of == 0;
 }
 
 static void hint_at_forking(const struct run *run)
@@ -111,7 +131,7 @@ static void terminate_leftovers(struct drain *drain)
 
 static void await_after_crash(struct drain *drain)
 {
-    await_leftovers(drain, false);
+    await_leftovers(drain, AWAITS_REMAINS, false);
     if (drain->run->options.kill_leftovers)
         terminate_leftovers(drain);
 }
@@ -120,13 +140,14 @@ void drain_begin(struct drain *drain, int status, bool told)
 {
     const struct run_options *options = &drain->run->options;
 
-    drain->active = true;
+    assert(drain->phase == DRAIN_BEFORE && "the command exits once");
+    drain->phase = DRAIN_ACTIVE;
     if (told)
-        await_leftovers(drain, true);
+        await_leftovers(drain, AWAITS_REMAINS, true);
     else if (was_killed(status))
         await_after_crash(drain);
     else if (options->forking)
-        await_members(drain, options->verbose && !options->quiet);
+        await_members(drain, AWAITS_DAEMON, options->verbose && !options->quiet);
     else
         await_background(drain);
 }
@@ -135,7 +156,7 @@ void drain_forward(struct drain *drain, int number)
 {
     struct pids left = {0}, told = {0};
 
-    if (!drain->active || !drain->awaits || !pids_add(&told, drain->group))
+    if (drain->phase != DRAIN_ACTIVE || drain->awaits == AWAITS_NONE || !pids_add(&told, drain->group))
         return;
     members_add_children(&drain->members, drain->members.guardian, &left);
     members_signal_groups(&left, number, &told);
@@ -154,13 +175,13 @@ static bool ignores_keyboard(const struct drain *drain, const struct pids *left)
 
 static const char *advice(const struct drain *drain, const struct pids *left)
 {
-    if (drain->members.background_of != 0)
+    if (drain->awaits == AWAITS_BACKGROUND)
         return "; to leave a daemon running without the lock, start it with setsid";
-    if (kills_leftovers(drain))
+    if (drain->run->options.kill_leftovers)
         return "";
     if (ignores_keyboard(drain, left))
         return "; it ignores Ctrl-C, so to end it press Ctrl-Z and type 'kill %'";
-    return drain->has_leftovers ? "; --kill-leftovers would end such processes" : "";
+    return drain->awaits == AWAITS_REMAINS ? "; --kill-leftovers would end such processes" : "";
 }
 
 static const char *describe(const struct pids *left, char text[TEXT_SIZE])
@@ -232,32 +253,61 @@ static void kill_after_grace(struct drain *drain, const struct pids *left)
 static void attend_to(struct drain *drain, const struct pids *left)
 {
     report(drain, left);
-    if (drain->has_leftovers)
+    if (awaits_leftovers(drain))
         post(drain, left);
-    if (drain->has_leftovers && kills_leftovers(drain))
+    if (drain->awaits == AWAITS_REMAINS && drain->run->options.kill_leftovers)
         kill_after_grace(drain, left);
 }
 
-/* Without /proc, only the command's group can be seen. */
-static bool has_members(struct drain *drain)
+/* Brings drain->members up to date, and lists them. The caller frees `left`. */
+static struct census take_census(struct drain *drain)
 {
-    struct pids left = {0};
-    bool        has_group = kill(-drain->group, 0) == 0 || errno != ESRCH;
+    struct census census = {.has_group = kill(-drain->group, 0) == 0 || errno != ESRCH};
 
-    if (drain->members.background_of != 0 && clock_now_us() >= drain->post_us)
+    if (drain->awaits == AWAITS_BACKGROUND && clock_now_us() >= drain->post_us)
         spare_waiters(drain);
     members_note_sessions(&drain->members);
-    bool listed = members_add_children(&drain->members, drain->members.guardian, &left);
-    bool remain = left.count > 0 || drain->members.forking || (!listed && has_group);
+    census.is_listed = members_add_children(&drain->members, drain->members.guardian, &census.left);
+    return census;
+}
+
+/* Without /proc, only the command's group can be seen. With --forking every descendant is a member, so the drain lasts
+ * until the guardian reports that none is left. */
+static bool has_members(const struct drain *drain, const struct census *census)
+{
+    return census->left.count > 0 || drain->members.forking || (!census->is_listed && census->has_group);
+}
+
+/* Each process group gets a stop once. The command's own has got it from the guardian. */
+static void pass_stop_on(struct drain *drain, const struct pids *left)
+{
     pids_add(&drain->members.told, drain->group);
     if (drain->stop != 0)
-        members_signal_groups(&left, drain->stop, &drain->members.told);
-    if (!has_group) /* Ctrl-C would reach no process */
+        members_signal_groups(left, drain->stop, &drain->members.told);
+}
+
+/* One step of the wait for the members. Returns true if it goes on. */
+[[nodiscard]] static bool step_members(struct drain *drain)
+{
+    struct census census = take_census(drain);
+    bool          goes_on = has_members(drain, &census);
+
+    pass_stop_on(drain, &census.left);
+    if (!census.has_group) /* Ctrl-C would reach no process */
         terminal_take(&drain->run->terminal, drain->group, true);
-    if (remain)
-        attend_to(drain, &left);
-    pids_free(&left);
-    return remain;
+    if (goes_on)
+        attend_to(drain, &census.left);
+    pids_free(&census.left);
+    return goes_on;
+}
+
+static void let_go(struct drain *drain)
+{
+    if (drain->members.background_of != 0)
+        hint_at_forking(drain->run);
+    lender_close(&drain->run->lender);
+    drain->phase = DRAIN_OVER;
+    guardian_ask(&drain->run->guardian, GUARDIAN_LET_GO);
 }
 
 static int64_t held_ms(const struct drain *drain)
@@ -270,32 +320,32 @@ static int survey_in_ms(const struct drain *drain)
 {
     int64_t pause_ms = MIN(SURVEY_MIN_MS + drain->surveyed_ms / 50, SURVEY_MAX_MS);
 
-    if (drain->active || drain->awaits)
+    if (drain->phase == DRAIN_ACTIVE || drain->awaits != AWAITS_NONE)
         return INT_MAX;
     return (int)MAX(drain->surveyed_ms + pause_ms - held_ms(drain), 0);
 }
 
 void drain_step(struct drain *drain)
 {
+    assert_state(drain);
     if (survey_in_ms(drain) == 0) {
         members_survey(&drain->members, drain->group);
         drain->surveyed_ms = held_ms(drain);
     }
-    if (!drain->active || (drain->awaits && has_members(drain)) || drain->run->lender.count > 0)
+    if (drain->phase != DRAIN_ACTIVE)
         return;
-    if (drain->members.background_of != 0)
-        hint_at_forking(drain->run);
-    lender_close(&drain->run->lender);
-    drain->active = false;
-    guardian_ask(&drain->run->guardian, GUARDIAN_LET_GO);
+    if (drain->awaits != AWAITS_NONE && step_members(drain))
+        return;
+    if (drain->run->lender.count == 0)
+        let_go(drain);
 }
 
+/* A daemon of --forking may serve for months. It needs no steps, unless a report is due or it has the terminal. */
 int drain_step_ms(const struct drain *drain)
 {
-    bool serves =
-        drain->members.forking && !drain->has_leftovers && drain->report_us == 0 && !drain->run->terminal.given;
+    bool serves = drain->awaits == AWAITS_DAEMON && drain->report_us == 0 && !drain->run->terminal.given;
 
-    return drain->active && !serves ? STEP_MS : survey_in_ms(drain);
+    return drain->phase == DRAIN_ACTIVE && !serves ? STEP_MS : survey_in_ms(drain);
 }
 
 void drain_finish(struct drain *drain)

@@ -15,21 +15,38 @@
 #include "run/process/members.h"
 #include "run/run.h"
 
-struct drain {
-    struct run    *run;
-    struct members members;
-    pid_t          group;       /* the command's */
-    bool           active;      /* the command has exited, and the guardian has not let the rest go */
-    bool           awaits;      /* all members are waited for, and not only nested readers */
-    int            stop;        /* the last termination signal that was forwarded, or 0 */
-    int64_t        surveyed_ms; /* how long the lock had been held at the last survey */
-    int64_t        report_us;   /* when to say what is waited for; 0: never */
+enum drain_phase : uint8_t {
+    DRAIN_BEFORE, /* the command runs */
+    DRAIN_ACTIVE, /* it has exited, and `run` keeps the lock for the awaited members and for nested readers */
+    DRAIN_OVER,   /* nothing is left to wait for, and the guardian has been asked to let the rest go */
+};
 
-    bool                    has_leftovers; /* the awaited members are leftovers */
-    bool                    killed;        /* --kill-leftovers has sent SIGKILL */
-    int64_t                 kill_us;       /* when it does that; 0: the leftovers have not been seen yet */
-    int64_t                 post_us;       /* when to show them to other clients next */
+/*
+ * The members for which the lock is kept. The command's exit decides that. But a termination signal makes it
+ * AWAITS_REMAINS in any phase, and then it stays so. Except with AWAITS_NONE, the guardian's page says `drains`.
+ */
+enum drain_awaits : uint8_t {
+    AWAITS_NONE,       /* the command runs undisturbed, or has exited by itself and left no member */
+    AWAITS_DAEMON,     /* of --forking. It is the job itself, so it is neither shown to other clients nor killed */
+    AWAITS_BACKGROUND, /* leftovers of a command that has exited by itself. They are shown, but never killed */
+    AWAITS_REMAINS,    /* leftovers of one that was stopped or killed. They are shown, and --kill-leftovers ends them */
+};
+
+struct drain {
+    struct run       *run;
+    struct members    members;
+    pid_t             group; /* the command's */
+    enum drain_phase  phase;
+    enum drain_awaits awaits;
+    int               stop;        /* the last termination signal that was forwarded, or 0; only with AWAITS_REMAINS */
+    int64_t           surveyed_ms; /* how long the lock had been held at the last survey */
+    int64_t           report_us;   /* when to say what is waited for; 0: never */
+
+    /* For leftovers. */
+    int64_t                 post_us; /* when to show them to other clients next */
     struct leftovers_notice notice;
+    int64_t                 kill_us; /* when --kill-leftovers sends SIGKILL; 0: it has not seen them yet */
+    bool                    killed;  /* it has done so, and has said so */
 };
 
 /* Call it before a termination signal is forwarded to the command's group. */

@@ -379,7 +379,7 @@ static void serve_loans(struct supervisor *supervisor)
 
     atomic_store(&run->guardian.page->drains, true); /* before a borrower can start */
     lender_serve(&run->lender, run->guardian.pid);
-    atomic_store(&run->guardian.page->drains, supervisor->drain.awaits || run->lender.count > 0);
+    atomic_store(&run->guardian.page->drains, supervisor->drain.awaits != AWAITS_NONE || run->lender.count > 0);
 }
 
 /* poll() fails if the limit of descriptors is lowered below their count. No reader blocks, so all may try. */
