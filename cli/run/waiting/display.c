@@ -115,9 +115,10 @@ void display_begin(struct display *display, hf_client *client, const char *name,
     display->store_us = display->began_us + STORE_US;
 }
 
-/* The statistics show only an acquire that keeps retrying. A waiter with a long lease sends nothing for minutes, and
- * the short acquires of --queue end between two checks. In both cases this asks the store. */
-static bool is_answering(struct display *display)
+/* Returns whether the store answers. The statistics show only an acquire that keeps retrying. A waiter with a long
+ * lease sends nothing for minutes, and the short acquires of --queue end between two checks. In both cases this asks
+ * the store. */
+static bool probe_store(struct display *display)
 {
     hf_snapshot stats = {.size = sizeof(stats)};
     int64_t     now = clock_now_us();
@@ -150,7 +151,7 @@ static void check_store(struct display *display)
 {
     bool reported = display->failed_checks >= OUTAGE_CHECKS;
 
-    display->failed_checks = is_answering(display) ? 0 : display->failed_checks + 1;
+    display->failed_checks = probe_store(display) ? 0 : display->failed_checks + 1;
     display->store_us = clock_now_us() + STORE_US;
     if (reported == (display->failed_checks >= OUTAGE_CHECKS))
         return;

@@ -77,21 +77,19 @@ size_t nested_outer_runs(struct outer_run outer[NESTED_OUTER_MAX])
     return find_outer(outer, NULL);
 }
 
-static bool is_outer(struct search *search, const hf_holder *holder)
+/* Returns the outer run that is this holder, or NULL. */
+static struct outer_run *outer_of(struct search *search, const hf_holder *holder)
 {
     if (strncmp(holder->host, search->host, sizeof(search->host) - 1) != 0 || holder->pid <= 0)
-        return false;
-    for (size_t i = 0; i < search->count; i++) {
-        if (search->outer[i].pid == holder->pid) {
-            search->outer[i].pid = 0;
-            return true;
-        }
-    }
-    return false;
+        return nullptr;
+    for (size_t i = 0; i < search->count; i++)
+        if (search->outer[i].pid == holder->pid)
+            return &search->outer[i];
+    return nullptr;
 }
 
-/* Returns true if this claim of an outer run blocks the requested claim permanently. */
-static bool excludes_us(struct search *search, const hf_entry *entry)
+/* Returns true if this claim of an outer run, with those before it, blocks the requested claim permanently. */
+static bool excludes_us(const struct search *search, const hf_entry *entry)
 {
     const struct run_options *options = search->options;
 
@@ -99,16 +97,21 @@ static bool excludes_us(struct search *search, const hf_entry *entry)
         return false; /* the acquire will report the conflict of kinds */
     if (entry->mode != HF_MODE_COUNTED)
         return entry->mode == HF_MODE_EXCLUSIVE || options->kind != RUN_READER;
-    search->taken += entry->weight;
     return search->taken + (options->weight > 0 ? options->weight : 1) > options->permits;
 }
 
 static bool check_entry(const hf_entry *entry, void *arg)
 {
-    struct search *search = arg;
+    struct search    *search = arg;
+    struct outer_run *outer = entry->held ? outer_of(search, &entry->holder) : nullptr;
 
-    if (entry->held && is_outer(search, &entry->holder) && excludes_us(search, entry))
-        search->holder = (pid_t)entry->holder.pid;
+    if (outer != nullptr) {
+        outer->pid = 0;
+        if (entry->mode == HF_MODE_COUNTED)
+            search->taken += entry->weight;
+        if (excludes_us(search, entry))
+            search->holder = (pid_t)entry->holder.pid;
+    }
     return search->holder == 0;
 }
 

@@ -122,20 +122,22 @@ static bool read_claim(const hf_entry *entry, void *arg)
     return !record->is_newer;
 }
 
-static bool has_marks(const struct run *run, hf_error *err)
+/* Returns HF_EUNSUPPORTED if the store has no marks. It sends no request. */
+static int try_once_handle(const struct run *run, hf_error *err)
 {
     hf_lock *lock = NULL;
     int status = hf_once(&lock, run->client, run->options.name, HF_ONCE_OPTIONS(.keep_ms = KEEP_START_MS), NULL, err);
 
     hf_free(lock);
-    return status != HF_EUNSUPPORTED;
+    return status;
 }
 
 static int read_record(const struct run *run, struct record *record, hf_error *err)
 {
     hf_error lack;
+    bool     has_marks = try_once_handle(run, &lack) != HF_EUNSUPPORTED;
 
-    *record = (struct record){.reader = &run->options, .is_mark = has_marks(run, &lack), .order = no_caller};
+    *record = (struct record){.reader = &run->options, .is_mark = has_marks, .order = no_caller};
     if (!record->is_mark && run->options.sequence >= 0) {
         *err = lack;
         snprintf(err->text, sizeof(err->text), "--sequence needs a store that has 'once': %.340s", lack.text);
