@@ -79,7 +79,7 @@ static int start_helpers(struct run *run)
 /* Returns the errno value of writing the command's output, or 0. */
 static int end_helpers(struct run *run)
 {
-    hook_finish(&run->plan.hook);
+    (void)hook_finish(&run->plan.hook); /* if the script has run, await_hook() has reported its status */
     witness_finish(&run->plan.witness);
     guardian_finish(&run->guardian);
     if (run->loan >= 0)
@@ -190,8 +190,9 @@ static int take_turn(struct run *run, struct outcome *outcome)
     return code;
 }
 
-/* Prepares the next turn of --standby. Returns false if there is none. */
-static bool stand_by(struct run *run, struct outcome *outcome)
+/* Prepares the next turn of --standby. Returns false if there is none. The pause belongs to the wait, so a signal
+ * in it replaces *code, unless that tells of a loss. */
+static bool stand_by(struct run *run, struct outcome *outcome, int *code)
 {
     bool again = outcome->lost || (outcome->unreachable && run->options.wait_ms == HF_FOREVER);
 
@@ -200,7 +201,9 @@ static bool stand_by(struct run *run, struct outcome *outcome)
     signals_release_job_control(&run->signals);
     int ended_by = signals_pause(&run->signals, STANDBY_PAUSE_MS);
     if (ended_by != 0) {
-        run_ended(run, outcome, ended_by);
+        int signalled = run_ended(run, outcome, ended_by);
+        if (!outcome->lost)
+            *code = options_code(&run->options, signalled);
         return false;
     }
     if (outcome->lost || !run->stands_by)
@@ -230,7 +233,7 @@ static int take_turns(struct run *run, struct outcome *outcome)
 
     do {
         code = take_turn(run, outcome);
-    } while (stand_by(run, outcome));
+    } while (stand_by(run, outcome, &code));
     periodic_await_records(run, outcome);
     if (run->granted_us != 0 && !outcome->ended)
         linger(run);

@@ -46,3 +46,12 @@ def test_a_leader_that_lost_its_lock_stands_by(redis):
     with failed_snapshot(redis):
         until(lambda: "MISCONF" in redis.read("messages").partition("standing by")[2], "a turn is refused")
     until(lambda: len(redis.lines("log")) >= 2, "it leads again")
+
+
+def test_a_standby_that_is_stopped_between_two_refused_turns_exits_by_its_signal(redis):
+    with failed_snapshot(redis), open(redis.path("messages"), "w") as messages:
+        standby = redis.start("run", "--standby", "n", "true", stderr=messages)
+        until(lambda: "standing by" in redis.read("messages"), "a turn is refused")
+        time.sleep(0.2)  # into the pause, although any other moment must give the same code
+        standby.terminate()
+        assert redis.wait(standby) == 143
