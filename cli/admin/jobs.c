@@ -135,8 +135,9 @@ static bool copy_gap(const hf_gap *gap, void *copy)
 }
 
 /* A length has no scheduled time, so a period is missed only at its end. The next success may follow at once, and a
- * monitor would never see that the job was overdue. A failure sets listing->status. */
-static bool has_missed_last_period(struct listing *listing, const hf_job *job, const char *name)
+ * monitor would never see that the job was overdue. Returns true if it has reported one. A failure sets
+ * listing->status. */
+static bool report_missed_last_period(struct listing *listing, const hf_job *job, const char *name)
 {
     hf_gap gap = {0};
 
@@ -165,7 +166,7 @@ static bool add_job(const hf_job *job, void *arg)
     if (!is_selected(listing, name))
         return true;
     if (overdue || job->state == HF_JOB_FAILED || job->state == HF_JOB_GAVE_UP ||
-        (listing->checks && has_missed_last_period(listing, job, name)))
+        (listing->checks && report_missed_last_period(listing, job, name)))
         listing->troubled = true;
     if (listing->status != HF_OK)
         return false;
