@@ -230,12 +230,12 @@ int admin_main(const struct admin_command *command, int argc, char **argv)
     return exit_codes_apply(&options.codes, code);
 }
 
-const char *kind_name(int kind)
+const char *kind_name(enum hf_kind kind)
 {
     return kind == HF_KIND_MUTEX ? "mutex" : kind == HF_KIND_RW ? "rw" : kind == HF_KIND_SEMAPHORE ? "semaphore" : "?";
 }
 
-const char *mode_name(int mode)
+const char *mode_name(enum hf_mode mode)
 {
     return mode == HF_MODE_EXCLUSIVE ? "exclusive"
            : mode == HF_MODE_SHARED  ? "shared"

@@ -46,7 +46,8 @@ struct admin_options {
  * n(ames), 0 (null), c(laim), y(es), p(olite), m(arks), M (no marks), l(ease), f(ence), s(tamp), w(ait), E,
  * F(ollow), d(eadlocks), C(heck), x (expect), g (forget), e(very), z(one), o(ffset), u (schedule), G(uards),
  * P(roduction), N (no store), A(ccept). */
-int admin_parse(struct admin_options *options, int argc, char **argv, const char *allowed, void (*help)(void));
+[[nodiscard]] int admin_parse(struct admin_options *options, int argc, char **argv, const char *allowed,
+                              void (*help)(void));
 
 /* Returns true, after a pause, if the status is a failure that may pass and -w allows another try. */
 bool admin_retry(const struct admin_options *options, int status, const hf_error *err);
@@ -60,9 +61,9 @@ struct admin_command {
 };
 
 /* Parses and checks the command line, opens the store and runs the subcommand. Returns the exit code. */
-int admin_main(const struct admin_command *command, int argc, char **argv);
+[[nodiscard]] int admin_main(const struct admin_command *command, int argc, char **argv);
 
-const char *kind_name(int kind);
-const char *mode_name(int mode);
+const char *kind_name(enum hf_kind kind);
+const char *mode_name(enum hf_mode mode);
 
 #endif

@@ -6,6 +6,6 @@
 #include "admin/admin.h"
 
 /* Returns an exit code, and only after a failure that no retry can outlast. */
-int follow(hf_client *client, const struct admin_options *options);
+[[nodiscard]] int follow(hf_client *client, const struct admin_options *options);
 
 #endif

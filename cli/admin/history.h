@@ -17,8 +17,8 @@ void history_end(struct history *history);
 
 /* Adds the rows, the newest first. If the schedule has entries, only a period with one of the job's scheduled times can
  * be missed. Returns HF_OK or a failure. */
-int history_read(struct history *history, hf_client *client, const char *job, const struct schedule *schedule,
-                 hf_error *err);
+[[nodiscard]] int history_read(struct history *history, hf_client *client, const char *job,
+                               const struct schedule *schedule, hf_error *err);
 
 /* Returns text such as "failed, exit code 3", or NULL if out of memory. The caller frees it. */
 char *history_outcome(const hf_run *run);

@@ -41,7 +41,7 @@ struct listing {
     const char                 *stage;                 /* "locks" or "marks" */
     char                        name[HF_NAME_MAX + 1]; /* the current name */
     size_t                      name_len;              /* 0: none yet */
-    int                         kind;
+    enum hf_kind                kind;
     int64_t                     limit, held, waiting;
     hf_holder                   holder;   /* the first holder */
     bool                        detached; /* of the first holder */

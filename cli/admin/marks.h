@@ -9,7 +9,7 @@
 
 /* Judges a listing of marks. Returns -1 to continue, or an exit code. A refusal is only logged, so that an account
  * without access to marks can still list locks. */
-int marks_outcome(int status, const hf_error *err);
+[[nodiscard]] int marks_outcome(int status, const hf_error *err);
 
 /* In JSON, marks have a list of their own. A script then never mistakes one for a lock. */
 void marks_begin_json(struct table *table);

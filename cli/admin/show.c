@@ -289,8 +289,8 @@ static int list(hf_client *client, const char *name, struct listing *listing)
 
     if (code >= 0)
         return code;
-    if (listing->waiters > 0)
-        deadlock_find(&deadlock, client, name, DEADLOCK_SEARCH_MS, NULL);
+    if (listing->waiters > 0) /* the listing is whole without this hint */
+        (void)deadlock_find(&deadlock, client, name, DEADLOCK_SEARCH_MS, NULL);
     code = print(client, name, listing, deadlock);
     free(deadlock);
     return code;

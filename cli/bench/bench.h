@@ -129,8 +129,8 @@ struct bench_thread {
 };
 
 /* Returns false after calling bench_fail(). The caller must call bench_threads_end() in either case. */
-bool bench_threads_start(struct bench *bench, struct bench_thread *threads, size_t count, const char *label, bool own,
-                         void (*run)(struct bench_thread *));
+[[nodiscard]] bool bench_threads_start(struct bench *bench, struct bench_thread *threads, size_t count,
+                                       const char *label, bool own, void (*run)(struct bench_thread *));
 
 /* Cancels the threads' waits until all have exited, and frees their handles. Setting page->over ends their loops. */
 void bench_threads_end(struct bench_thread *threads, size_t count);
@@ -144,15 +144,15 @@ static inline int bench_watchdog_ms(const struct bench *bench)
 }
 
 /* Forks the partner. Call it before starting threads. Returns false and sets errno on failure. */
-bool bench_partner_start(struct bench *bench, const char *url, int64_t timeout_ms);
-void bench_partner_end(struct bench *bench);
+[[nodiscard]] bool bench_partner_start(struct bench *bench, const char *url, int64_t timeout_ms);
+void               bench_partner_end(struct bench *bench);
 
 /* The partner's part of a scenario. It returns once bench_is_ended(). */
 typedef void bench_role(struct bench *bench);
 
 /* The first begins the role. The second ends the scenario on both sides, and returns whether it has succeeded. */
-bool bench_partner_ask(struct bench *bench, bench_role *role);
-bool bench_partner_await(struct bench *bench);
+[[nodiscard]] bool bench_partner_ask(struct bench *bench, bench_role *role);
+[[nodiscard]] bool bench_partner_await(struct bench *bench);
 
 /* Returns true, and says so in the row, if the partner cannot share the store. */
 bool bench_lacks_partner(const struct bench *bench, struct bench_row *row);

@@ -54,7 +54,7 @@ static size_t number_at(const char *name, size_t length, enum companion_kind kin
 
 bool companion_is_name(const char *name, size_t length)
 {
-    for (int kind = 0; kind < COMPANION_KINDS; kind++)
+    for (enum companion_kind kind = 0; kind < COMPANION_KINDS; kind++)
         if (number_at(name, length, (enum companion_kind)kind) > 0)
             return true;
     return false;

@@ -39,7 +39,7 @@ int64_t companion_number_of(const hf_holder *holder);
 bool companion_is_name(const char *name, size_t length);
 
 /* Returns false unless the name is of a companion of this kind. */
-bool companion_read_number(const char *name, enum companion_kind kind, int64_t *number);
+[[nodiscard]] bool companion_read_number(const char *name, enum companion_kind kind, int64_t *number);
 
 /* Frees the numbers of broken permits. Otherwise, or if this fails, the next holder waits until the old one notices. */
 void companion_break_permits(hf_client *client, const char *lock_name, const hf_entry *broken, size_t count);

@@ -31,7 +31,7 @@ void waits_add(struct waits *waits, const hf_entry *entry);
 char *waits_find_cycle(struct waits *waits, const char *name);
 
 /* The same for a store, with the text escaped. It gives up a listing that takes longer than max_ms. */
-int deadlock_find(char **text, hf_client *client, const char *name, int64_t max_ms, hf_error *err);
+[[nodiscard]] int deadlock_find(char **text, hf_client *client, const char *name, int64_t max_ms, hf_error *err);
 
 /* Looks only for a cycle through these two names, and reads only them and their companions. It begins no request after
  * until_us. Returns the escaped text, or NULL. */

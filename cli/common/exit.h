@@ -41,7 +41,7 @@ struct exit_codes {
 };
 
 /* Adds the argument of -E: OWN=CODE, or CODE for default_own. Returns false, after logging, if it is invalid. */
-bool exit_codes_parse(struct exit_codes *codes, const char *argument, int default_own);
-int  exit_codes_apply(const struct exit_codes *codes, int own);
+[[nodiscard]] bool exit_codes_parse(struct exit_codes *codes, const char *argument, int default_own);
+int                exit_codes_apply(const struct exit_codes *codes, int own);
 
 #endif

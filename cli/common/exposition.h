@@ -25,6 +25,6 @@ bool exposition_is_label(const char *text);
 void exposition_family(FILE *out, const char *name, const char *help);
 
 /* Replaces a file atomically with the output of `print`. Every user may read it. Returns 0 or an errno value. */
-int exposition_save(const char *path, void (*print)(FILE *out, const void *arg), const void *arg);
+[[nodiscard]] int exposition_save(const char *path, void (*print)(FILE *out, const void *arg), const void *arg);
 
 #endif

@@ -27,7 +27,8 @@ void full_result_forget(hf_client *client, const char *name, int64_t pid)
 {
     char companion[HF_NAME_MAX + 1];
 
-    mark_forget(client, companion_name(name, COMPANION_WHOLE, pid, companion), HF_NOWAIT, NULL);
+    /* The work is done, and a failure here must not keep it from being marked. */
+    (void)mark_forget(client, companion_name(name, COMPANION_WHOLE, pid, companion), HF_NOWAIT, NULL);
 }
 
 static bool copy_done(const hf_mark *mark, void *done)

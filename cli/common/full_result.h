@@ -20,6 +20,7 @@ void full_result_mark_whole(hf_client *client, const char *name, int64_t pid, in
 void full_result_forget(hf_client *client, const char *name, int64_t pid);
 
 /* Returns HF_OK, or the store's failure. `writer` is the holder of the work's mark. */
-int full_result_is_whole(hf_client *client, const char *name, const hf_holder *writer, bool *is_whole, hf_error *err);
+[[nodiscard]] int full_result_is_whole(hf_client *client, const char *name, const hf_holder *writer, bool *is_whole,
+                                       hf_error *err);
 
 #endif

@@ -17,7 +17,7 @@ static inline bool job_copy(const hf_job *job, void *copy)
 }
 
 /* Fills *job, whose name_len is 0 if the name is not a job's or marks may not be read. Returns a status. */
-static inline int job_find(hf_client *client, const char *name, hf_job *job, hf_error *err)
+[[nodiscard]] static inline int job_find(hf_client *client, const char *name, hf_job *job, hf_error *err)
 {
     *job = (hf_job){0};
     int status = hf_list_jobs(client, name, job_copy, job, err);
@@ -32,7 +32,8 @@ static inline bool job_copy_mark_name(const hf_mark *mark, void *name)
 }
 
 /* Writes the name of a work's mark, which is empty if there is none. A job's mark is that of its last run's period. */
-static inline int job_find_mark(hf_client *client, const char *work, char name[HF_NAME_MAX + 1], hf_error *err)
+[[nodiscard]] static inline int job_find_mark(hf_client *client, const char *work, char name[HF_NAME_MAX + 1],
+                                              hf_error *err)
 {
     hf_job job;
     int    status = job_find(client, work, &job, err);

@@ -28,7 +28,7 @@ typedef void leftovers_fn(const hf_holder *holder, void *arg);
 
 /* Calls `each` for every holder of the lock that waits for leftovers. Returns HF_OK, also if the account may not list
  * the companions; or the status of an outage. */
-int leftovers_list(hf_client *client, const char *name, leftovers_fn *each, void *arg, hf_error *err);
+[[nodiscard]] int leftovers_list(hf_client *client, const char *name, leftovers_fn *each, void *arg, hf_error *err);
 
 /* Returns "rsync (pid 7) and 2 more on web1", escaped, or NULL if out of memory. The caller frees it. */
 char *leftovers_describe(const hf_holder *holder);

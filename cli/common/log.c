@@ -57,7 +57,7 @@ static void *writer_main(void *arg)
         queue.length = 0;
         queue.writing = true;
         pthread_mutex_unlock(&queue.lock);
-        write_all(STDERR_FILENO, text, length);
+        (void)write_all(STDERR_FILENO, text, length); /* a failure cannot be told to anybody */
         pthread_mutex_lock(&queue.lock);
         queue.writing = false;
         pthread_cond_broadcast(&queue.changed);
@@ -110,7 +110,7 @@ void log_raw(const char *text)
     size_t length = strlen(text);
 
     if (!queue.threaded) {
-        write_all(STDERR_FILENO, text, length);
+        (void)write_all(STDERR_FILENO, text, length); /* a failure cannot be told to anybody */
         return;
     }
     pthread_mutex_lock(&queue.lock);

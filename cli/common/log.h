@@ -14,24 +14,24 @@ void log_message(const char *format, ...) __attribute__((format(printf, 1, 2)));
 void log_raw(const char *text);
 
 /* Starts the writer thread. From then on, logging never blocks. Returns false and sets errno on failure. */
-bool log_start_thread(void);
+[[nodiscard]] bool log_start_thread(void);
 
 /* Waits until all queued text is written. Returns false on timeout. */
 bool log_flush(int64_t max_ms);
 
 /* Logs an error of the library and returns the exit code for it. */
-int log_error(const hf_error *err);
+[[nodiscard]] int log_error(const hf_error *err);
 
 /* Logs "what: " and the text of errno. Returns CODE_SYSTEM. */
 int log_errno(const char *what);
 
 /* Points to --help, after getopt has printed its own error. Returns CODE_USAGE. */
-int log_help_hint(const char *subcommand);
+[[nodiscard]] int log_help_hint(const char *subcommand);
 
 /* Logs a usage error and points to --help. Returns CODE_USAGE. */
-int log_usage(const char *subcommand, const char *format, ...) __attribute__((format(printf, 2, 3)));
+[[nodiscard]] int log_usage(const char *subcommand, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /* Writes everything, even to a non-blocking descriptor. Returns 0 or an errno value. */
-int write_all(int fd, const char *text, size_t length);
+[[nodiscard]] int write_all(int fd, const char *text, size_t length);
 
 #endif

@@ -11,6 +11,6 @@
 bool lost_output(const hf_holder *writer);
 
 /* Reads the mark of this name, unless the name is empty. Returns HF_OK or a failure. */
-int lost_output_of(hf_client *client, const char *name, bool *lost, hf_error *err);
+[[nodiscard]] int lost_output_of(hf_client *client, const char *name, bool *lost, hf_error *err);
 
 #endif

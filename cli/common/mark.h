@@ -6,7 +6,7 @@
 #include <holdfast.h>
 
 /* Returns the status of hf_forget(). The handle writes no mark, so its keep_ms does not matter. */
-static inline int mark_forget(hf_client *client, const char *name, int64_t wait_ms, hf_error *err)
+[[nodiscard]] static inline int mark_forget(hf_client *client, const char *name, int64_t wait_ms, hf_error *err)
 {
     hf_lock *work = NULL;
     int      status =

@@ -21,7 +21,7 @@ static enum probe_state read_state(int fd)
     char line[LINE_LENGTH + 1];
 
     if (pread(fd, line, sizeof(line), 0) == LINE_LENGTH)
-        for (int state = PROBE_CONNECTING; state <= PROBE_RUNNING; state++)
+        for (enum probe_state state = PROBE_CONNECTING; state <= PROBE_RUNNING; state++)
             if (memcmp(line, lines[state], LINE_LENGTH) == 0)
                 return (enum probe_state)state;
     return PROBE_GONE;

@@ -15,7 +15,7 @@
 enum probe_state { PROBE_GONE, PROBE_CONNECTING, PROBE_WAITING, PROBE_RUNNING, PROBE_EXPIRED };
 
 /* Returns the descriptor, or -1 after it has logged the reason. The state is PROBE_CONNECTING. */
-int probe_file_create(const char *path);
+[[nodiscard]] int probe_file_create(const char *path);
 
 /* These do nothing if `fd` is -1. */
 void probe_file_write(int fd, enum probe_state state);

@@ -127,7 +127,7 @@ static bool parse_line(struct rows *rows, char *line)
         quote < line + label_at || sscanf(quote, "\"} %lf", &value) != 1 || !isfinite(value) || value < 0)
         return true;
     *quote = '\0';
-    for (int field = 0; field < FIELDS; field++) {
+    for (enum field field = 0; field < FIELDS; field++) {
         if (strcmp(family, families[field].name) != 0 || !exposition_is_label(line + label_at))
             continue;
         struct row *row = row_for(rows, line + label_at);
@@ -159,7 +159,7 @@ static void print_rows(FILE *out, const void *arg)
     const struct rows *rows = arg;
     unsigned           uid = geteuid();
 
-    for (int field = 0; field < FIELDS; field++) {
+    for (enum field field = 0; field < FIELDS; field++) {
         exposition_family(out, families[field].name, families[field].help);
         for (const struct row *row = rows->all; row < rows->all + rows->count; row++)
             fprintf(out, "%s{uid=\"%u\",name=\"%s\"} " EXPOSITION_NUMBER "\n", families[field].name, uid, row->label,

@@ -34,7 +34,7 @@ struct schedule {
 
 /* Returns HF_OK, HF_EINVALID or HF_EEXHAUSTED. After a failure, *line is the number of the line that caused it. In
  * each case the caller finishes the schedule. */
-int  schedule_parse(struct schedule *schedule, const char *bytes, size_t length, int *line, hf_error *err);
-void schedule_finish(struct schedule *schedule);
+[[nodiscard]] int schedule_parse(struct schedule *schedule, const char *bytes, size_t length, int *line, hf_error *err);
+void              schedule_finish(struct schedule *schedule);
 
 #endif

@@ -7,6 +7,6 @@
 
 /* A NULL path gives a schedule without entries. Returns -1 to continue, or an exit code. In both cases the caller
  * finishes the schedule. */
-int schedule_load(struct schedule *schedule, const char *path);
+[[nodiscard]] int schedule_load(struct schedule *schedule, const char *path);
 
 #endif

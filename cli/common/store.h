@@ -8,7 +8,7 @@
 #include <holdfast.h>
 
 /* Moves getopt's current argument, the value of --store, into *store. Returns -1 to continue, or an exit code. */
-int store_parse_option(const char *subcommand, char **store);
+[[nodiscard]] int store_parse_option(const char *subcommand, char **store);
 
 /* What a subcommand does if no store is named. */
 enum store_need {
@@ -19,7 +19,7 @@ enum store_need {
 
 /* Chooses the store. *url is that of --store, or NULL, and gets the chosen URL. No child inherits the password of
  * $HOLDFAST_STORE afterwards, even with --store. Returns -1 to continue, or an exit code. */
-int store_choose(char **url, enum store_need need);
+[[nodiscard]] int store_choose(char **url, enum store_need need);
 
 /* Where store_choose() has found the URL. */
 struct store_origin {
@@ -47,7 +47,7 @@ bool store_may_recover(int status, const hf_error *err, enum patience patience);
 int64_t store_pipe_wait_ms(int64_t wait_ms);
 
 /* Logs why the store could not be opened, and returns the exit code. `removed` is from secret_was_removed(). */
-int store_log_open_error(const hf_error *err, bool removed);
+[[nodiscard]] int store_log_open_error(const hf_error *err, bool removed);
 
 /* Returns the escaped store URL, or NULL if out of memory. The caller frees it. Messages include the URL because
  * each user has a separate local file. */

@@ -28,11 +28,11 @@ bool table_begin(struct table *table, const char *name, const struct table_colum
 void table_row(struct table *table, char **cells);
 
 /* Prints to standard output. Returns false on failure. */
-bool table_print(struct table *table);
+[[nodiscard]] bool table_print(struct table *table);
 
 /* Like table_print(). Each JSON table in `extras` that has rows becomes a further list in the same object. The array
  * ends with NULL. */
-bool table_print_all(struct table *table, struct table *const extras[]);
+[[nodiscard]] bool table_print_all(struct table *table, struct table *const extras[]);
 
 /* Output in parts, for more rows than memory should hold. Zeroed, it has printed nothing. */
 struct table_stream {
@@ -42,10 +42,10 @@ struct table_stream {
 
 /* Prints the table's rows and removes them. In JSON they continue the list of the same table, or else begin another
  * list. In text, a column may become wider than in earlier parts. Returns false on failure. */
-bool table_stream_print(struct table_stream *stream, struct table *table);
+[[nodiscard]] bool table_stream_print(struct table_stream *stream, struct table *table);
 
 /* Frees the stream. Output that is not `complete` stays invalid JSON. Returns false unless all of it was printed. */
-bool table_stream_end(struct table_stream *stream, bool complete);
+[[nodiscard]] bool table_stream_end(struct table_stream *stream, bool complete);
 
 void table_end(struct table *table);
 

@@ -31,6 +31,6 @@ char *text_hex(const char *bytes, size_t length);
 void text_truncate(char *text, size_t columns);
 
 /* Returns false unless the text is only the decimal digits of a number within the bounds. */
-bool text_parse_number(const char *text, int64_t min, int64_t max, int64_t *number);
+[[nodiscard]] bool text_parse_number(const char *text, int64_t min, int64_t max, int64_t *number);
 
 #endif

@@ -32,8 +32,8 @@ struct inventory {
 };
 
 /* Returns a status of the library. After a failure the inventory is empty. */
-int  inventory_list(struct inventory *inventory, hf_client *client, bool with_marks, hf_error *err);
-void inventory_finish(struct inventory *inventory);
+[[nodiscard]] int inventory_list(struct inventory *inventory, hf_client *client, bool with_marks, hf_error *err);
+void              inventory_finish(struct inventory *inventory);
 
 /* Returns NULL if the name is idle. */
 const struct lock *inventory_find(const struct inventory *inventory, const char *name);

@@ -16,8 +16,8 @@ struct jobs {
 };
 
 /* Logs a failure, and then returns false. */
-bool jobs_list(struct jobs *jobs, hf_client *client, const struct schedule *schedule);
-void jobs_print(FILE *out, const struct jobs *jobs, const char *store_label);
-void jobs_finish(struct jobs *jobs);
+[[nodiscard]] bool jobs_list(struct jobs *jobs, hf_client *client, const struct schedule *schedule);
+void               jobs_print(FILE *out, const struct jobs *jobs, const char *store_label);
+void               jobs_finish(struct jobs *jobs);
 
 #endif

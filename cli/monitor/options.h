@@ -32,10 +32,10 @@ struct monitor_options {
 };
 
 /* Each returns -1 to continue, or an exit code. In both cases the caller passes options->store to secret_free(). */
-int monitor_parse_metrics(struct monitor_options *options, int argc, char **argv);
-int monitor_parse_top(struct monitor_options *options, int argc, char **argv);
+[[nodiscard]] int monitor_parse_metrics(struct monitor_options *options, int argc, char **argv);
+[[nodiscard]] int monitor_parse_top(struct monitor_options *options, int argc, char **argv);
 
 /* Opens the store, and removes the password from options->store. Returns -1 to continue, or an exit code. */
-int monitor_open(hf_client **client, struct monitor_options *options);
+[[nodiscard]] int monitor_open(hf_client **client, struct monitor_options *options);
 
 #endif

@@ -39,7 +39,7 @@ struct poller {
 };
 
 /* Returns 0 or an errno value. */
-int poller_start(struct poller *poller, hf_client *client, const struct monitor_options *options);
+[[nodiscard]] int poller_start(struct poller *poller, hf_client *client, const struct monitor_options *options);
 
 /* The caller owns the inventory of the results. */
 struct poller_results poller_take(struct poller *poller);
@@ -48,6 +48,6 @@ struct poller_results poller_take(struct poller *poller);
 void poller_break(struct poller *poller, struct break_request *request);
 
 /* Waits for a requested break, but not for a list. Returns false if the thread still runs and uses the client. */
-bool poller_stop(struct poller *poller);
+[[nodiscard]] bool poller_stop(struct poller *poller);
 
 #endif

@@ -18,11 +18,11 @@ struct prefixes {
 };
 
 /* These return false if out of memory. Memory grows with the number of prefixes, not of names. */
-bool prefixes_add(struct prefixes *prefixes, const char *name, const struct usage *usage,
-                  const struct monitor_options *options);
+[[nodiscard]] bool prefixes_add(struct prefixes *prefixes, const char *name, const struct usage *usage,
+                                const struct monitor_options *options);
 
 /* Leaves the `top` busiest prefixes, and then EXPOSITION_OTHER with the sum of the rest. */
-bool prefixes_fold(struct prefixes *prefixes, size_t top);
+[[nodiscard]] bool prefixes_fold(struct prefixes *prefixes, size_t top);
 
 void prefixes_finish(struct prefixes *prefixes);
 

@@ -6,6 +6,6 @@
 #include "monitor/options.h"
 
 /* Opens the store, and shows it until the user quits. Returns the exit code. */
-int screen_run(struct monitor_options *options);
+[[nodiscard]] int screen_run(struct monitor_options *options);
 
 #endif

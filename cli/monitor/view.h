@@ -32,7 +32,7 @@ void view_init(struct view *view, const struct monitor_options *options);
 void view_finish(struct view *view);
 
 /* Filters and sorts; call it after each change. Returns false, and leaves no rows, if out of memory. */
-bool view_arrange(struct view *view);
+[[nodiscard]] bool view_arrange(struct view *view);
 
 const struct table_column *view_columns(const struct view *view);
 

@@ -84,8 +84,8 @@ static int detach_and_print(struct run *run, struct outcome *outcome)
 
     if (status != HF_OK) {
         int code = ended_by != 0 ? run_ended(run, outcome, ended_by) : log_error(&err);
-        /* A detach without a reply may have extended the lease. */
-        session_release(run, run->options.token_lease_ms);
+        /* A detach without a reply may have extended the lease. session_close() reports a failed release. */
+        (void)session_release(run, run->options.token_lease_ms);
         return code;
     }
     int code = print_token(run, outcome, token);

@@ -57,10 +57,10 @@ struct outcome {
 };
 
 /* session.c: captures signals, opens the store and creates the handle. Returns -1 to continue, or an exit code. */
-int session_open(struct run *run, struct outcome *outcome);
+[[nodiscard]] int session_open(struct run *run, struct outcome *outcome);
 
 /* session.c: returns the status of hf_release(). If it fails, the store may keep the lock for kept_ms or its lease. */
-int session_release(struct run *run, int64_t kept_ms);
+[[nodiscard]] int session_release(struct run *run, int64_t kept_ms);
 
 /* session.c: frees everything, whatever was opened. After Ctrl-C it does not return. */
 void session_close(struct run *run, const struct outcome *outcome);
@@ -70,13 +70,13 @@ int64_t run_wait_left_ms(const struct run *run);
 
 /* wait.c: acquires the lock. Returns -1 if it is held. Otherwise logs the reason, updates *outcome and returns the
  * exit code. */
-int run_wait(struct run *run, struct outcome *outcome);
+[[nodiscard]] int run_wait(struct run *run, struct outcome *outcome);
 
 /* latch.c: the same, after the works of --after are done. */
-int latch_then_lock(struct run *run, struct outcome *outcome);
+[[nodiscard]] int latch_then_lock(struct run *run, struct outcome *outcome);
 
 /* wait.c: records that a signal ended the wait, and returns the exit code. */
-int run_ended(const struct run *run, struct outcome *outcome, int ended_by);
+[[nodiscard]] int run_ended(const struct run *run, struct outcome *outcome, int ended_by);
 
 /* supervise.c: starts the command and supervises it until it exits. */
 void run_supervise(struct run *run, struct outcome *outcome);
@@ -109,18 +109,18 @@ size_t result_collect(struct run *run);
 
 /* result.c: call it next. Returns the errno value with which output was lost, or 0. It waits for a file, but not for a
  * reader. After a loss, the result also gets what background processes have written. */
-int result_find_loss(struct run *run, struct outcome *outcome, size_t *length);
+[[nodiscard]] int result_find_loss(struct run *run, struct outcome *outcome, size_t *length);
 
 /* result.c: prints the result that came with HF_DONE, and returns the exit code. */
-int result_print(struct run *run, const hf_holder *writer);
+[[nodiscard]] int result_print(struct run *run, const hf_holder *writer);
 
 /* result.c: returns the exit code for the errno value of writing the output. */
-int result_check_output(int error);
+[[nodiscard]] int result_check_output(int error);
 
 /* once.c: each returns an exit code. They report HF_DONE, HF_MISMATCH or HF_GAVE_UP; report an exit with 0 after a
  * termination signal; and mark the name done and release it. */
-int once_report_mark(struct run *run, const hf_error *err);
-int once_report_stop(const struct run *run, int number);
-int once_complete(struct run *run, struct outcome *outcome);
+[[nodiscard]] int once_report_mark(struct run *run, const hf_error *err);
+[[nodiscard]] int once_report_stop(const struct run *run, int number);
+[[nodiscard]] int once_complete(struct run *run, struct outcome *outcome);
 
 #endif

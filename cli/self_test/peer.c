@@ -26,7 +26,7 @@ int64_t peer_send(struct peer *peer, json_t *request)
     char *line = json_dumps(request, JSON_COMPACT);
 
     if (line != NULL && child_write(&peer->child, line, strlen(line)))
-        child_write(&peer->child, "\n", 1);
+        (void)child_write(&peer->child, "\n", 1); /* the wait for the reply finds that the child has ended */
     free(line);
     json_decref(request);
     return peer->last_id;

@@ -19,7 +19,7 @@ struct peer {
 };
 
 /* Starts an agent, or an application that has an agent of its own. Returns 0, or the system's number of the error. */
-int peer_start(struct peer *peer, bool as_application);
+[[nodiscard]] int peer_start(struct peer *peer, bool as_application);
 
 /* Gives the request an id, sends it and frees it. Returns the id. */
 int64_t peer_send(struct peer *peer, json_t *request);
@@ -33,6 +33,6 @@ void peer_kill(struct peer *peer);
 void peer_finish(struct peer *peer);
 
 /* The application: passes each request of standard input to an agent, and prints the reply. Returns the exit code. */
-int peer_relay(void);
+[[nodiscard]] int peer_relay(void);
 
 #endif

@@ -15,13 +15,13 @@ struct child {
 };
 
 /* Starts `holdfast SUBCOMMAND [OPTION]`. Returns 0, or the system's number of the error. */
-int child_start(struct child *child, const char *subcommand, const char *option);
+[[nodiscard]] int child_start(struct child *child, const char *subcommand, const char *option);
 
 /* Returns false if the child has ended. */
-bool child_write(const struct child *child, const char *bytes, size_t count);
+[[nodiscard]] bool child_write(const struct child *child, const char *bytes, size_t count);
 
 /* Returns the number of bytes, -1 if the child has ended, or 0 after waiting for at most wait_ms. */
-int child_read(const struct child *child, char *bytes, size_t size, int wait_ms);
+[[nodiscard]] int child_read(const struct child *child, char *bytes, size_t size, int wait_ms);
 
 /* Closes the child's input. It may be called twice. */
 void child_hang_up(struct child *child);
@@ -35,7 +35,7 @@ int64_t system_pid(void);
 int64_t system_now_ms(void);
 
 /* The time that the user's own clock shows. Returns false if only Holdfast could tell it. */
-bool system_local_time(struct tm *local);
+[[nodiscard]] bool system_local_time(struct tm *local);
 
 /* Writes the system's name, version and processor. */
 void system_describe(char *text, size_t size);

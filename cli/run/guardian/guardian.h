@@ -72,7 +72,7 @@ struct guardian_plan {
 };
 
 /* What the guardian reports through the socket. In the other direction, the socket only wakes the guardian. */
-enum guardian_message_type {
+enum guardian_message_type : int {
     GUARDIAN_STARTED = 1, /* value: group */
     GUARDIAN_STOPPED,     /* value: signal that stopped the command */
     GUARDIAN_FROZEN,      /* LOSS_STOP has stopped the command */
@@ -81,8 +81,8 @@ enum guardian_message_type {
 };
 
 struct guardian_message {
-    int type;
-    int value;
+    enum guardian_message_type type;
+    int                        value;
 };
 
 struct guardian {
@@ -92,10 +92,10 @@ struct guardian {
 };
 
 /* Maps the shared page. This is a separate step because the command's environment points into the page. */
-bool guardian_map(struct guardian *guardian);
+[[nodiscard]] bool guardian_map(struct guardian *guardian);
 
 /* Forks the guardian. Returns false and sets errno on failure. */
-bool guardian_start(struct guardian *guardian, const struct guardian_plan *plan);
+[[nodiscard]] bool guardian_start(struct guardian *guardian, const struct guardian_plan *plan);
 
 /* Instructs the guardian to start the command. */
 void guardian_begin(struct guardian *guardian);
@@ -111,7 +111,7 @@ void guardian_ask(struct guardian *guardian, int request);
 void guardian_wake(const struct guardian *guardian);
 
 /* Returns 1 for a message, 0 if none is pending, and -1 if the guardian is dead. */
-int guardian_receive(struct guardian *guardian, struct guardian_message *message);
+[[nodiscard]] int guardian_receive(struct guardian *guardian, struct guardian_message *message);
 
 /* Sends SIGKILL or SIGSTOP to the command's group when the guardian has failed to act in time. The guardian handles
  * processes outside the group as soon as it resumes, wherever it was interrupted. */
@@ -123,7 +123,7 @@ void guardian_finish(struct guardian *guardian);
 /* Takes over from a dead guardian: serves the requests that it has left, terminates the job's process groups, and
  * forwards signals until they are empty. A further termination signal cuts the grace period short and sets *stopped_by.
  * Returns the command's wait status. */
-int guardian_take_over(struct guardian *guardian, const struct guardian_plan *plan, int *stopped_by);
+[[nodiscard]] int guardian_take_over(struct guardian *guardian, const struct guardian_plan *plan, int *stopped_by);
 
 /* Returns when the guardian applies the loss policy, unless the deadline moves first. */
 int64_t guardian_due_us(const struct guardian_plan *plan, const struct guardian_page *page);

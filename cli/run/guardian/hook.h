@@ -24,12 +24,12 @@ struct hook {
 };
 
 /* Forks the process. Call it before guardian_start(). Returns false and sets errno on failure. */
-bool hook_start(struct hook *hook, char *const *argv, char *const *envp, const struct signals *signals);
+[[nodiscard]] bool hook_start(struct hook *hook, char *const *argv, char *const *envp, const struct signals *signals);
 
 /* Async-signal-safe. */
 void hook_send(const struct hook *hook, enum hook_event event);
 
 /* Waits until the script has ended. Returns its wait status, or 0 if it did not run. */
-int hook_finish(struct hook *hook);
+[[nodiscard]] int hook_finish(struct hook *hook);
 
 #endif

@@ -16,7 +16,7 @@ struct lifeline {
 };
 
 /* Returns false and sets errno on failure. */
-bool lifeline_open(struct lifeline *lifeline);
+[[nodiscard]] bool lifeline_open(struct lifeline *lifeline);
 
 /* Names the group to kill; 0: none. */
 void lifeline_tie(const struct lifeline *lifeline, pid_t group);

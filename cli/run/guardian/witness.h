@@ -18,7 +18,7 @@ struct witness {
 };
 
 /* Forks the witness. Returns false and sets errno on failure. */
-bool witness_start(struct witness *witness, const struct signals *signals);
+[[nodiscard]] bool witness_start(struct witness *witness, const struct signals *signals);
 
 /* Waits until the witness has joined the caller's process group. Async-signal-safe. */
 void witness_invite(const struct witness *witness);

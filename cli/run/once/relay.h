@@ -34,20 +34,20 @@ struct relay {
 };
 
 /* Forks the relay. Returns the descriptor that the command writes to, or -1 with errno set. The caller closes it. */
-int relay_start(struct relay *relay);
+[[nodiscard]] int relay_start(struct relay *relay);
 
 /* Call it once, after the command has exited. Returns the length of page->record; HF_RESULT_MAX + 1 if the output was
  * longer; or -1 if the relay has died. It does not wait for the reader. */
-int relay_record(struct relay *relay);
+[[nodiscard]] int relay_record(struct relay *relay);
 
 /* Waits at most this long (-1: no limit) until the output is written, or a termination signal arrives. Returns 0,
  * ETIME if it may be called again, or another errno value. */
-int relay_flush(struct relay *relay, const struct signals *signals, int timeout_ms);
+[[nodiscard]] int relay_flush(struct relay *relay, const struct signals *signals, int timeout_ms);
 
 /* After the flush: waits at most this long for the output of background processes. Returns 0 or an errno value. */
-int relay_await_rest(struct relay *relay, int timeout_ms);
+[[nodiscard]] int relay_await_rest(struct relay *relay, int timeout_ms);
 
 /* Waits until the reader has the command's output, or a termination signal arrives. Returns 0 or an errno value. */
-int relay_finish(struct relay *relay, const struct signals *signals);
+[[nodiscard]] int relay_finish(struct relay *relay, const struct signals *signals);
 
 #endif

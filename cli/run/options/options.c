@@ -206,7 +206,7 @@ static int signal_number(const char *word)
     const char *name = strncasecmp(word, "SIG", 3) == 0 ? word + 3 : word;
     int64_t     given = 0;
 
-    text_parse_number(word, 1, 31, &given);
+    (void)text_parse_number(word, 1, 31, &given); /* a name leaves it at 0 */
     for (int number = 1; number < 32; number++)
         if (signal_names[number] != NULL && (number == given || strcasecmp(name, signal_names[number]) == 0))
             return number;

@@ -76,7 +76,7 @@ struct run_options {
 };
 
 /* argv[0] is the subcommand. Returns -1 to continue, or the exit code after --help or a usage error. */
-int options_parse(struct run_options *options, int argc, char **argv);
+[[nodiscard]] int options_parse(struct run_options *options, int argc, char **argv);
 
 /* Returns the name by which --reload-signal knows a signal. */
 const char *options_signal_name(int number);

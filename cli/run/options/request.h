@@ -14,6 +14,6 @@ struct request {
 
 /* Reads the request. The file "-" is standard input, which the command can then read again. Returns -1 to continue, or
  * an exit code. */
-int request_load(struct request *request, const char *argument, enum request_source source);
+[[nodiscard]] int request_load(struct request *request, const char *argument, enum request_source source);
 
 #endif

@@ -15,7 +15,7 @@
 
 /* Both return -1 to continue, or an exit code. The first needs no store. The second is for a call with --after, whose
  * command may be the name of a further work. */
-int stray_words_check_line(const struct run_options *options);
-int stray_words_check_store(const struct run_options *options, hf_client *client);
+[[nodiscard]] int stray_words_check_line(const struct run_options *options);
+[[nodiscard]] int stray_words_check_store(const struct run_options *options, hf_client *client);
 
 #endif

@@ -36,7 +36,7 @@ static inline bool process_mask_has(uint64_t mask, int number)
 FILE *process_open(pid_t pid, const char *file);
 
 /* After a failure, *process has only the pid. */
-bool process_read(pid_t pid, struct process *process);
+[[nodiscard]] bool process_read(pid_t pid, struct process *process);
 
 /* Adds the children of all threads, the oldest first. Returns false if /proc does not list them. */
 bool process_add_children(pid_t pid, struct pids *children);

@@ -20,6 +20,7 @@ static void add_unless_ignored(sigset_t *set, int number)
         sigaddset(set, number);
 }
 
+/* Only the first call can fail, because it opens the descriptor. */
 static bool capture(struct signals *signals)
 {
     sigset_t block = signals->captured;
@@ -52,11 +53,11 @@ bool signals_capture(struct signals *signals)
     return capture(signals);
 }
 
-bool signals_capture_job_control(struct signals *signals)
+void signals_capture_job_control(struct signals *signals)
 {
     for (size_t i = 0; i < sizeof(job_control) / sizeof(job_control[0]); i++)
         add_unless_ignored(&signals->captured, job_control[i]);
-    return capture(signals);
+    capture(signals);
 }
 
 void signals_release_job_control(struct signals *signals)

@@ -21,16 +21,16 @@ struct signals {
 };
 
 /* Captures the signals that terminate a process. Call it before starting threads. Fails if out of descriptors. */
-bool signals_capture(struct signals *signals);
+[[nodiscard]] bool signals_capture(struct signals *signals);
 
 /* Also captures job control signals and SIGWINCH, to forward them to the command. */
-bool signals_capture_job_control(struct signals *signals);
+void signals_capture_job_control(struct signals *signals);
 
 /* Undoes signals_capture_job_control(). */
 void signals_release_job_control(struct signals *signals);
 
 /* Sleeps at most this long, and consumes pending signals. Returns the first termination signal, or 0. */
-int signals_pause(const struct signals *signals, int pause_ms);
+[[nodiscard]] int signals_pause(const struct signals *signals, int pause_ms);
 
 /* Returns the next pending signal, or 0. */
 int signals_next(const struct signals *signals);

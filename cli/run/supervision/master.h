@@ -6,6 +6,6 @@
 #include "run/process/members.h"
 
 /* Signals each master, but neither the shells before it nor its workers. Returns false if it has reached none. */
-bool master_signal(struct members *members, int number);
+[[nodiscard]] bool master_signal(struct members *members, int number);
 
 #endif

@@ -11,8 +11,8 @@
 #include <stdbool.h>
 
 /* Starts the thread that feeds the watchdog. Returns false and sets errno on failure. */
-bool notify_start(bool standby);
-bool notify_is_active(void);
+[[nodiscard]] bool notify_start(bool standby);
+bool               notify_is_active(void);
 
 /* Returns "NOTIFY_SOCKET=..." with the proxy of notify_proxy.h, or NULL if the command should inherit the variable. */
 const char *notify_variable(void);

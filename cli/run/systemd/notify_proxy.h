@@ -24,8 +24,8 @@ struct notify_proxy {
 };
 
 /* `manager` is the value of $NOTIFY_SOCKET. notify_proxy_open() returns false and sets errno on failure. */
-bool notify_proxy_can_reach(const char *manager);
-bool notify_proxy_open(struct notify_proxy *proxy, const char *manager, bool standby);
+bool               notify_proxy_can_reach(const char *manager);
+[[nodiscard]] bool notify_proxy_open(struct notify_proxy *proxy, const char *manager, bool standby);
 
 /* Gives the command's socket an address if it has none. Returns the variable for the command, or NULL. */
 const char *notify_proxy_bind(struct notify_proxy *proxy);

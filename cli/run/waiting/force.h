@@ -8,6 +8,7 @@
 #include "run/process/signals.h"
 
 /* Like hf_force(). Sets *ended_by to the signal that has ended the wait, or 0. Reload signals are dropped. */
-int force_forget(hf_lock *lock, int64_t wait_ms, const struct signals *signals, int *ended_by, hf_error *err);
+[[nodiscard]] int force_forget(hf_lock *lock, int64_t wait_ms, const struct signals *signals, int *ended_by,
+                               hf_error *err);
 
 #endif

@@ -36,7 +36,7 @@ void lender_close(struct lender *lender);
 int loan_socket(void);
 
 /* Returns whether that run has lent its grant. The socket then becomes readable at a loss. */
-bool loan_take(int socket, pid_t lender);
-bool loan_is_lost(int socket);
+[[nodiscard]] bool loan_take(int socket, pid_t lender);
+bool               loan_is_lost(int socket);
 
 #endif

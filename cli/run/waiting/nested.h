@@ -24,7 +24,7 @@ struct outer_reader {
 };
 
 /* Returns the status of the listing. */
-int nested_find_reader(hf_client *client, const char *name, struct outer_reader *reader);
+[[nodiscard]] int nested_find_reader(hf_client *client, const char *name, struct outer_reader *reader);
 
 #define NESTED_OUTER_MAX 16
 

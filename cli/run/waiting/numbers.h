@@ -23,6 +23,6 @@ int64_t numbers_left_ms(const struct numbers *numbers, hf_lock *lock);
 void numbers_format(const struct numbers *numbers, char *text, size_t size);
 
 /* Releases and frees the companions, within one server timeout. Returns false if one of them was lost. */
-bool numbers_release(struct numbers *numbers, hf_client *client);
+[[nodiscard]] bool numbers_release(struct numbers *numbers, hf_client *client);
 
 #endif

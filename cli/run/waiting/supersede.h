@@ -20,15 +20,15 @@
 const char *supersede_note(const struct run_options *options, char note[SUPERSEDE_NOTE_SIZE]);
 
 /* Writes the reason into *err, and returns HF_CANCELLED. */
-int supersede_give_way(const struct run *run, hf_error *err);
+[[nodiscard]] int supersede_give_way(const struct run *run, hf_error *err);
 
 /* Returns HF_OK if it has removed the holder of the place, HF_BUSY if there was none to remove, HF_CANCELLED if this
  * caller is superseded, or a failure. */
-int supersede_remove_older(const struct run *run, hf_error *err);
+[[nodiscard]] int supersede_remove_older(const struct run *run, hf_error *err);
 
 /* Reads the record, and makes a handle whose grant writes this caller into it. That acquire returns HF_GAVE_UP if the
  * record has changed meanwhile. Returns HF_OK, HF_CANCELLED if this caller is superseded, or a failure. */
-int supersede_open_record(const struct run *run, hf_lock **record, hf_error *err);
+[[nodiscard]] int supersede_open_record(const struct run *run, hf_lock **record, hf_error *err);
 
 /* Warns if this caller has taken longer to reach the store than a newer one is remembered. */
 void supersede_warn_if_late(const struct run *run, int64_t remembered_ms);

@@ -436,7 +436,7 @@ static int try_numbers(struct wait *wait)
         if (numbers->count >= run->options.weight)
             return HF_OK;
     }
-    numbers_release(numbers, run->client);
+    (void)numbers_release(numbers, run->client); /* no command has used them, so a loss is harmless */
     return status == HF_OK ? HF_BUSY : status;
 }
 
