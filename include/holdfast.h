@@ -617,8 +617,8 @@ HF_API int64_t hf_result(hf_lock *lock, void *buffer, size_t size);
 
 /*
  * Removes the mark of the handle's name or period, so that work which is done, given up or bound to another request
- * runs again. It waits for a run in progress, as hf_acquire() would. It never ends a run, unless a store of a third
- * party lacks HF_CAP_FORGET. The second form takes a stop, like hf_acquire_stoppable().
+ * runs again. It waits for a run in progress, as hf_acquire() would. It never ends a run. The second form takes a
+ * stop, like hf_acquire_stoppable().
  *
  * Returns HF_OK, also if there was no mark; HF_BUSY; HF_EINVALID (not a handle of hf_once); or another failure.
  */
@@ -626,7 +626,7 @@ HF_API int hf_forget(hf_lock *lock, int64_t wait_ms, hf_error *err);
 HF_API int hf_forget_stoppable(hf_lock *lock, int64_t wait_ms, const hf_stop *stop, hf_error *err);
 
 /* Like hf_forget_stoppable(), but keeps the run from other callers until the handle's next acquire, hf_free() or
- * hf_close(), for one lease at most. It does not with min_hold_ms, after a lost reply, or without HF_CAP_FORGET. */
+ * hf_close(), for one lease at most. It does not with min_hold_ms, or after a lost reply. */
 HF_API int hf_force(hf_lock *lock, int64_t wait_ms, const hf_stop *stop, hf_error *err);
 
 /*

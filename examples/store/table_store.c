@@ -257,8 +257,8 @@ static int release(transaction *t, hf_request *request)
 
 static int renew(transaction *t, hf_request *request)
 {
-    for (size_t i = 0; i < request->count; i++) {
-        hf_renewal *renewal = &request->renewals[i];
+    for (size_t i = 0; i < request->renew.count; i++) {
+        hf_renewal *renewal = &request->renew.renewals[i];
         row        *r = find_grant(t, renewal->claim->name);
 
         renewal->answer = HF_RENEWAL_GONE;
@@ -272,7 +272,7 @@ static int renew(transaction *t, hf_request *request)
 
 static int break_grant(transaction *t, table_store *store, hf_request *request)
 {
-    const char *hex = request->claim_hex;
+    const char *hex = request->breaking.claim_hex;
     row        *r = find_grant(t, request->name);
 
     if (hex != NULL && (strlen(hex) != ID_DIGITS || strspn(hex, "0123456789abcdef") != ID_DIGITS))
@@ -338,7 +338,7 @@ static bool report_row(const row *r, hf_request *request)
                       .holder = r->holder};
 
     memcpy(entry.claim, r->claim, sizeof r->claim);
-    return request->each(&entry, request->each_arg);
+    return request->list.each(&entry, request->list.arg);
 }
 
 /* The callback is the user's code, so it runs after the file is unlocked. */
@@ -363,7 +363,7 @@ static int check(hf_request *request)
 {
     static const hf_finding finding = {HF_NOTABLE, "clock", "a forward step of the wall clock ends leases early"};
 
-    request->finding(&finding, request->each_arg);
+    request->check.finding(&finding, request->check.arg);
     return HF_OK;
 }
 

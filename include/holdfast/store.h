@@ -22,6 +22,9 @@
  *
  * THE CONTRACT (tests/stores/conformance tests each rule; comments cite them as "contract N")
  *
+ *  A rule keeps its number for good, so some numbers are unused. A name such as `late` is a member of hf_request, or of
+ *  the part of its union that the verb selects.
+ *
  *   1 Each acquire has a new claim id, and any request may be repeated with that id. A repeated attempt finds the
  *     claim's earlier grant or place in the queue, and renews it. verdict.lease_ms never exceeds the store's lease.
  *   2 The outcome of a failed attempt is unknown. The core always repeats the attempt or releases the claim.
@@ -45,8 +48,8 @@
  *  With HF_CAP_ONCE, a name may have a mark. Only claims with `once` look at it, and an expired mark does not exist.
  *
  *  15 An attempt is answered HF_MARKED if the mark is done or has another digest. So is an attempt that would be
- *     granted, if once->tries is above 0 and other claims have used that many. The store calls request->marked() first.
- *     It removes the claim as a release would, so the next waiter is notified. If a copy that the store itself sent
+ *     granted, if once->tries is above 0 and other claims have used that many. The store calls marked() first. It
+ *     removes the claim as a release would, so the next waiter is notified. If a copy that the store itself sent
  *     may still arrive, the store sets `unanswered`, and the core releases the claim.
  *  16 If once->counted, a new grant writes the mark before it is reported: one more try, and the claim's id, digest and
  *     holder. That mark lasts for the lease plus keep_ms. A repeated attempt does not count again.
@@ -57,17 +60,12 @@
  *  With HF_CAP_DETACH, a grant may outlive its client.
  *
  *  19 A detach renews a live grant for claim->lease_ms. From then on only its lease, a release or a break ends it. The
- *     store forgets its local state of the claim, and lists the claim as detached. It may change claim->mark. After a
- *     failed detach the core may still renew and release the claim as before.
+ *     store forgets its local state of the claim, and lists the claim as detached. It may change claim->cookie. After
+ *     a failed detach the core may still renew and release the claim as before.
  *  20 Any client may attach, renew and release a copy of a detached claim. An attach renews nothing. A detach and an
  *     attach set verdict.found, and verdict.lease_ms to the rest of the lease.
  *
- *  Every grant counts from before a request of the client that holds it.
- *
- *  21 post_grant() only wakes the waiter, which then repeats its attempt or releases the claim. The core never sets
- *     `accepts_grant` or `has_successor`.
- *
- *  With HF_CAP_TRIES, the count of tries follows what the caller did.
+ *  With HF_CAP_ONCE, the count of tries follows what the caller did.
  *
  *  22 once->counted may turn true between two attempts of a granted claim. The later attempt then counts the try. So
  *     the core counts only a grant whose reply it has seen. Contract 15 applies whether or not a claim is counted.
@@ -103,8 +101,8 @@
  *
  *  29 A write acts only on what its sender saw: it names a claim, or depends on a version that the store has read. So a
  *     break of all grants reads them first. Once it has sent a removal, it chooses no others.
- *  30 With HF_CAP_FORGET, a break with `forgets` has the caller's grant of a mutex in claim_hex. It removes no claim,
- *     and only a mark that the name had during that grant. verdict.found says whether the grant still held. The core
+ *  30 With HF_CAP_ONCE, a break with `forgets` has the caller's grant of a mutex in claim_hex. It removes no claim, and
+ *     only a mark that the name had during that grant. verdict.found says whether the grant still held. The core
  *     may repeat the request. It may then give that claim `once`, and repeat its attempt.
  *
  *  A server may refuse for a while. One that is loading, read-only or out of connections counts as HF_EUNREACHABLE.
@@ -114,8 +112,8 @@
  *
  *  A store may ignore the next two rules. Its jobs then have no history, and no observer sees that work was given up.
  *
- *  32 A granted attempt of a counted claim sets request->tries to the tries of its mark. A release with HF_TRY_FAILED
- *     gives this claim's mark request->note, unless that is NULL, even if the claim has expired.
+ *  32 A granted attempt of a counted claim sets `tries` to the tries of its mark. A release with HF_TRY_FAILED
+ *     gives this claim's mark the release's `note`, unless that is NULL, even if the claim has expired.
  *  33 A mark that is not done has once->tries bytes in place of a result, or none if that exceeds HF_TRIES_SHOWN_MAX.
  *     So a listing reports the bound, in a field that earlier clients use only if the mark is done.
  *
@@ -151,7 +149,7 @@
 extern "C" {
 #endif
 
-#define HF_STORE_ABI 1
+#define HF_STORE_ABI 2
 
 typedef struct hf_id {
     unsigned char bytes[16];
@@ -169,20 +167,20 @@ typedef struct hf_once_terms {
     unsigned char digest[HF_DIGEST_SIZE]; /* of the request; all zero if there is none */
 } hf_once_terms;
 
-/* A claim represents one acquire in the store, waiting or granted. The core owns it. A store writes only `mark`
+/* A claim represents one acquire in the store, waiting or granted. The core owns it. A store writes only `cookie`
  * and `blocker`. */
 typedef struct hf_claim {
-    hf_id       id;
-    const char *name; /* name_len bytes, then a NUL that does not count */
-    size_t      name_len;
-    const char *note; /* NULL: the client's */
-    int         kind; /* enum hf_kind */
-    int         mode; /* enum hf_mode */
-    bool        fair;
-    int64_t     limit;    /* HF_MODE_COUNTED: permits of the name */
-    int64_t     weight;   /* HF_MODE_COUNTED: permits of this claim; else 1 */
-    int64_t     lease_ms; /* the lease that the next attempt requests */
-    int64_t     mark;     /* for the store's use, such as a ticket; initially 0 */
+    hf_id        id;
+    const char  *name; /* name_len bytes, then a NUL that does not count */
+    size_t       name_len;
+    const char  *note; /* NULL: the client's */
+    enum hf_kind kind;
+    enum hf_mode mode;
+    bool         fair;
+    int64_t      limit;    /* HF_MODE_COUNTED: permits of the name */
+    int64_t      weight;   /* HF_MODE_COUNTED: permits of this claim; else 1 */
+    int64_t      lease_ms; /* the lease that the next attempt requests */
+    int64_t      cookie;   /* a number for the store's own use, such as a ticket; initially 0 */
 
     const hf_once_terms *once;     /* NULL: an ordinary lock. Else the claim is a mutex's, and keeps its note */
     int64_t              fence;    /* of the grant; 0 before it */
@@ -216,16 +214,16 @@ enum hf_answer {
 };
 
 typedef struct hf_verdict {
-    int       answer;   /* enum hf_answer */
-    int64_t   fence;    /* granted: above all earlier ones of the name; 0: none */
-    int64_t   lease_ms; /* granted or queued: the lease in the store, counted from its reply */
-    int64_t   again_ms; /* refused: the longest time until the next attempt, even without a notification. Granted:
+    enum hf_answer answer;
+    int64_t        fence;    /* granted: above all earlier ones of the name; 0: none */
+    int64_t        lease_ms; /* granted or queued: the lease in the store, counted from its reply */
+    int64_t        again_ms; /* refused: the longest time until the next attempt, even without a notification. Granted:
                          * the longest time until the next renewal, if the grant is incomplete; else 0 */
-    int64_t   place;    /* refused and queued: 1 is next; 0: not in a queue, or too far back to count */
-    hf_holder holder;   /* refused: one of the holders that block the claim */
-    bool      found;    /* release: there was a live claim to remove */
-    int64_t   removed;  /* break: how many claims */
-    int       votes;    /* granted by a majority store: the number of servers; else 0 */
+    int64_t        place;    /* refused and queued: 1 is next; 0: not in a queue, or too far back to count */
+    hf_holder      holder;   /* refused: one of the holders that block the claim */
+    bool           found;    /* release: there was a live claim to remove */
+    int64_t        removed;  /* break: how many claims */
+    int            votes;    /* granted by a majority store: the number of servers; else 0 */
 } hf_verdict;
 
 enum hf_renewal_answer {
@@ -238,10 +236,10 @@ enum hf_renewal_answer {
 
 typedef struct hf_renewal {
     hf_claim *claim;
-    int64_t   lease_ms; /* the new lease; 0: only check. If the store renews for less, it writes that here */
-    int       answer;   /* enum hf_renewal_answer, written by the store */
-    int64_t   left_ms;  /* the time until the holder's local deadline */
-    int64_t   again_ms; /* initially 0; the store may set it, as in a verdict */
+    int64_t   lease_ms;            /* the new lease; 0: only check. If the store renews for less, it writes that here */
+    enum hf_renewal_answer answer; /* written by the store */
+    int64_t                left_ms;  /* the time until the holder's local deadline */
+    int64_t                again_ms; /* initially 0; the store may set it, as in a verdict */
 } hf_renewal;
 
 /* How a counted claim ends without a `complete`: contract 23. */
@@ -252,32 +250,104 @@ enum hf_try_end {
 };
 
 typedef struct hf_request hf_request;
-struct hf_request {
-    int     verb;         /* enum hf_verb */
-    int64_t deadline_us;  /* complete by then, on the core's clock: on Linux CLOCK_BOOTTIME, in microseconds */
-    int64_t not_after_us; /* attempt, release: see contract 3; on the clock of ops->clock_us */
-    bool    yield;        /* attempt: refuse it if the store knows that other clients are waiting */
-    bool    driven;       /* drive() follows at once: the store may leave the sending to it */
 
-    hf_claim *claim;      /* attempt, release, detach, attach */
-    bool      queue;      /* attempt: queue the claim if it is refused */
-    bool      unanswered; /* release: an attempt of this claim has not been answered; attempt: contract 15 */
-    bool      to_shared;  /* release: contract 12 */
-    int64_t   keep_ms;    /* release: keep the name taken this long, unrenewed, even if the holder dies */
+/* Asks whether request->claim can be granted now. */
+typedef struct hf_attempt_part {
+    bool queue;     /* queue the claim if it is refused */
+    bool yield;     /* refuse it if the store knows that other clients are waiting */
+    bool may_stay;  /* contract 34 */
+    bool momentary; /* contract 38 */
 
-    hf_renewal *renewals; /* renew */
+    /* The time until which an earlier refusal guarantees the claim's place in the queue; 0: not queued. If the place is
+     * gone before then, or a queued claim's id is dead, the claim was broken (contract 14). */
+    int64_t place_until_us;
+
+    /* Passes the mark of an HF_MARKED answer to the core, which copies it. The function takes no lock, and any thread
+     * may call it. `request` must not be a copy. `result` has mark->result_len bytes. */
+    void (*marked)(hf_request *request, const hf_mark *mark, const unsigned char digest[HF_DIGEST_SIZE],
+                   const void *result);
+
+    /* The store may set these. They are initially 0. */
+    bool    late;        /* it failed only for not_after_us, and ops->clock_us() is now corrected: contract 3 */
+    bool    unanswered;  /* a copy that the store has sent may still arrive: contract 15 */
+    bool    stayed;      /* contract 34 */
+    bool    unconfirmed; /* contract 35 */
+    bool    released;    /* contract 38 */
+    int64_t tries;       /* contract 32 */
+    int64_t clock_ms;    /* since 1970: contract 37 */
+} hf_attempt_part;
+
+/* Ends request->claim. */
+typedef struct hf_release_part {
+    bool    unanswered; /* an attempt of this claim has not been answered: contract 3 */
+    bool    to_shared;  /* contract 12 */
+    int64_t keep_ms;    /* keep the name taken this long, unrenewed, even if the holder dies */
+
+    /* For a claim with `once`. */
+    bool            complete; /* the work is done: contract 17 */
+    const void     *result;   /* if complete: the result_len bytes that the mark keeps */
+    size_t          result_len;
+    enum hf_try_end try_end; /* if not complete */
+    const char     *note;    /* unless NULL, a mark that is written gets this note instead of the claim's */
+} hf_release_part;
+
+/* Renews or checks several grants. */
+typedef struct hf_renew_part {
+    hf_renewal *renewals;
     size_t      count;
+    int64_t     useful_until_us; /* contract 26; if it is not after deadline_us, only that applies */
+} hf_renew_part;
 
-    const char    *name; /* list, break: NULL is every name (list only) */
-    size_t         name_len;
-    const char    *claim_hex; /* break: NULL is all grants of the name */
-    hf_entry_fn   *each;      /* list; called inside begin() or drive() only */
-    hf_finding_fn *finding;   /* check; called like `each` */
-    void          *each_arg;
+/* Reports the claims or the marks of request->name. The store calls the functions only inside begin() or drive(). */
+typedef struct hf_list_part {
+    hf_entry_fn *each;      /* HF_VERB_LIST */
+    hf_mark_fn  *each_mark; /* HF_VERB_LIST_MARKS */
+    void        *arg;       /* for all three functions */
+
+    /* Contract 24. Each of the two may be NULL. The prefix has at most HF_NAME_MAX bytes. */
+    const char *prefix;
+
+    /* Takes the number of keys or rows that the last page covered. Returns the deadline of the next page, or 0 if the
+     * store should complete the request now, with HF_OK. */
+    int64_t (*next_page)(void *arg, int64_t examined);
+} hf_list_part;
+
+/* Removes claims of request->name, or its mark. */
+typedef struct hf_break_part {
+    const char *claim_hex; /* the claim to remove; NULL: all grants of the name */
+    bool        forgets;   /* claim_hex is the caller's own grant, which stays, and the mark goes: contract 30 */
+} hf_break_part;
+
+/* Examines the server's set-up. The store calls the function only inside begin() or drive(). */
+typedef struct hf_check_part {
+    hf_finding_fn *finding;
+    void          *arg;
+} hf_check_part;
+
+/* A tagged union: only the part that `verb` selects may be read or written. A detach and an attach have no part. */
+struct hf_request {
+    enum hf_verb verb;
+    union {
+        hf_attempt_part attempt;  /* HF_VERB_ATTEMPT */
+        hf_release_part release;  /* HF_VERB_RELEASE */
+        hf_renew_part   renew;    /* HF_VERB_RENEW */
+        hf_list_part    list;     /* HF_VERB_LIST, HF_VERB_LIST_MARKS */
+        hf_break_part   breaking; /* HF_VERB_BREAK */
+        hf_check_part   check;    /* HF_VERB_CHECK */
+    };
+
+    /* The subject. An attempt, a release, a detach and an attach have a claim. A break has a name, and so has a
+     * listing, unless it is of all names. What a request does not have is NULL. */
+    hf_claim   *claim;
+    const char *name;
+    size_t      name_len;
+
+    int64_t deadline_us;  /* complete by then, on the core's clock: on Linux CLOCK_BOOTTIME, in microseconds */
+    int64_t not_after_us; /* of an attempt or a release: contract 3; on the clock of ops->clock_us */
+    bool    driven;       /* drive() follows at once: the store may leave the sending to it */
 
     /* The reply. */
     int        status; /* HF_OK: the verdict or the renewals are valid; < 0: see `err` */
-    bool       late;   /* the attempt failed only for not_after_us, and ops->clock_us() is now corrected */
     hf_verdict verdict;
     hf_error   err;
 
@@ -286,49 +356,6 @@ struct hf_request {
     void *owner;
 
     void *store_data; /* for the store's use while the request runs */
-
-    /* Attempt: the time until which an earlier refusal guarantees the claim's place in the queue; 0: not queued. If
-     * the place is gone before then, or a queued claim's id is dead, the claim was broken (contract 14). */
-    int64_t place_until_us;
-
-    /* Attempt: passes the mark of an HF_MARKED answer to the core, which copies it. The function takes no lock, and any
-     * thread may call it. `request` must not be a copy. `result` has mark->result_len bytes. */
-    void (*marked)(hf_request *request, const hf_mark *mark, const unsigned char digest[HF_DIGEST_SIZE],
-                   const void *result);
-
-    bool        complete; /* release: contract 17 */
-    const void *result;
-    size_t      result_len;
-
-    hf_mark_fn *each_mark; /* list marks: uses `name` and `each_arg`, and is called like `each` */
-
-    bool accepts_grant, has_successor; /* always false: contract 21 */
-
-    int try_end; /* release: enum hf_try_end */
-
-    /* List, list marks: contract 24. Each of the two may be NULL. The prefix has at most HF_NAME_MAX bytes. */
-    const char *prefix;
-
-    /* Takes the number of keys or rows that the last page covered. Returns the deadline of the next page, or 0 if the
-     * store should complete the request now, with HF_OK. Called like `each`. */
-    int64_t (*next_page)(void *each_arg, int64_t examined);
-
-    int64_t useful_until_us; /* renew: contract 26; if it is not after deadline_us, only that applies */
-
-    /* Break: the caller holds the name itself, and only wants the mark removed (contract 30). Without HF_CAP_FORGET,
-     * it removes the mark and all grants, even in a store that is set to ask holders instead of removing them. */
-    bool forgets;
-
-    const char *note; /* release that writes the mark: unless NULL, the mark gets this note instead of the claim's */
-
-    int64_t tries; /* attempt: contract 32; initially 0 */
-
-    bool may_stay, stayed; /* attempt: contract 34 */
-    bool unconfirmed;      /* attempt: contract 35 */
-
-    int64_t clock_ms; /* attempt: contract 37; since 1970, and initially 0 */
-
-    bool momentary, released; /* attempt: contract 38 */
 };
 
 /* The core's services to a store. Valid until close() returns. */
@@ -350,10 +377,6 @@ typedef struct hf_store_env {
     int64_t     pid;
     int64_t     server_timeout_ms;
 
-    /* The same as post_claim(); the other arguments are ignored (contract 21). */
-    void (*post_grant)(void *core, const hf_id *claim, int64_t fence, int64_t lease_ms, int64_t asked_us,
-                       int64_t since_us);
-
     int64_t watchdog_ms; /* the client's default lease; 0: unknown */
     int64_t renew_ms;    /* the time between renewals of that lease, at most a third of it; 0: unknown */
 
@@ -366,26 +389,23 @@ typedef struct hf_store_env {
 } hf_store_env;
 
 enum hf_capability {
-    HF_CAP_IN_CALL = 1 << 0,    /* begin() blocks until the request is complete */
-    HF_CAP_LATE = 1 << 1,       /* a message may arrive late: contract 3 */
-    HF_CAP_FIFO = 1 << 2,       /* every kind is first come, first served */
-    HF_CAP_FENCE = 1 << 3,      /* grants carry a fence */
-    HF_CAP_KEEP = 1 << 4,       /* release supports keep_ms (min_hold_ms) */
-    HF_CAP_SEMAPHORE = 1 << 5,  /* semaphores */
-    HF_CAP_RW = 1 << 6,         /* readers and writers */
-    HF_CAP_FAIR = 1 << 7,       /* fair mutexes */
-    HF_CAP_SAME_CLOCK = 1 << 8, /* the store's clock is this machine's: no drift to allow for */
-    HF_CAP_LINGER = 1 << 9,     /* keep_ms ends at close(), so the core delays closing */
-    HF_CAP_ONCE = 1 << 10,      /* marks: contracts 15 to 18 */
-    HF_CAP_DETACH = 1 << 11,    /* tokens: contracts 19 and 20. Without it the core ignores hf_entry.detached */
-    HF_CAP_TRIES = 1 << 12,     /* contracts 22 and 23; only with HF_CAP_ONCE */
-    HF_CAP_PREFIX = 1 << 13,    /* a listing with a prefix costs the same whatever else is stored */
-
-    HF_CAP_LEASED_PLACE = 1 << 14, /* contract 27 */
-    HF_CAP_FORGET = 1 << 15,       /* contract 30; only with HF_CAP_ONCE */
-    HF_CAP_NONBLOCKING = 1 << 16,  /* begin() neither blocks nor raises SIGPIPE, so it may run on the user's thread */
-    HF_CAP_SHARED_INPUT = 1 << 17, /* the table has share_input() and read_input() */
-    HF_CAP_SETS = 1 << 18          /* the table has begin_all(); only with HF_CAP_NONBLOCKING */
+    HF_CAP_IN_CALL = 1 << 0,       /* begin() blocks until the request is complete */
+    HF_CAP_LATE = 1 << 1,          /* a message may arrive late: contract 3 */
+    HF_CAP_FIFO = 1 << 2,          /* every kind is first come, first served */
+    HF_CAP_FENCE = 1 << 3,         /* grants carry a fence */
+    HF_CAP_KEEP = 1 << 4,          /* release supports keep_ms (min_hold_ms) */
+    HF_CAP_SEMAPHORE = 1 << 5,     /* semaphores */
+    HF_CAP_RW = 1 << 6,            /* readers and writers */
+    HF_CAP_FAIR = 1 << 7,          /* fair mutexes */
+    HF_CAP_SAME_CLOCK = 1 << 8,    /* the store's clock is this machine's: no drift to allow for */
+    HF_CAP_LINGER = 1 << 9,        /* keep_ms ends at close(), so the core delays closing */
+    HF_CAP_ONCE = 1 << 10,         /* marks: contracts 15 to 18, 22, 23 and 30 */
+    HF_CAP_DETACH = 1 << 11,       /* tokens: contracts 19 and 20. Without it the core ignores hf_entry.detached */
+    HF_CAP_PREFIX = 1 << 12,       /* a listing with a prefix costs the same whatever else is stored */
+    HF_CAP_LEASED_PLACE = 1 << 13, /* contract 27 */
+    HF_CAP_NONBLOCKING = 1 << 14,  /* begin() neither blocks nor raises SIGPIPE, so it may run on the user's thread */
+    HF_CAP_SHARED_INPUT = 1 << 15, /* the table has share_input() and read_input() */
+    HF_CAP_SETS = 1 << 16          /* the table has begin_all(); only with HF_CAP_NONBLOCKING */
 };
 
 struct hf_url;

@@ -136,7 +136,7 @@ static bool deliver_redacted(const hf_finding *finding, void *arg)
 int hf_check(hf_client *client, hf_finding_fn *each, void *arg, hf_error *err)
 {
     findings_reader reader = {each, arg};
-    hf_request      request = {.verb = HF_VERB_CHECK, .finding = deliver_redacted, .each_arg = &reader};
+    hf_request      request = {.verb = HF_VERB_CHECK, .check.finding = deliver_redacted, .check.arg = &reader};
     int             status;
 
     if (client == NULL || each == NULL)

@@ -57,21 +57,11 @@ static int fail_lost(hf_error *err)
     return hf__fail(err, HF_BUSY, "the name was lost before its mark was removed; call again");
 }
 
-/* A store without HF_CAP_FORGET removes a mark only together with the name's grants. */
-static int break_own(hf_lock *mutex, hf_error *err)
-{
-    hf_request request = {.verb = HF_VERB_BREAK, .name = mutex->name, .forgets = true};
-
-    hf__client_lock(mutex->client);
-    mutex->breaks_itself = true;
-    hf__client_unlock(mutex->client);
-    return hf__call_admin(mutex->client, &request, err);
-}
-
 static int send_forget(hf_lock *mutex, hf_error *err)
 {
-    char                  claim[HF_ID_HEX] = "";
-    hf_request            request = {.verb = HF_VERB_BREAK, .name = mutex->name, .claim_hex = claim, .forgets = true};
+    char       claim[HF_ID_HEX] = "";
+    hf_request request = {
+        .verb = HF_VERB_BREAK, .name = mutex->name, .breaking = {.claim_hex = claim, .forgets = true}};
     const hf__held_grant *held;
     int                   status;
 
@@ -108,8 +98,6 @@ static int remove_mark(const forget *f, hf_lock *mutex)
 
     if (hf_left(mutex) == 0)
         return fail_lost(f->err);
-    if (!hf__client_can(mutex->client, HF_CAP_FORGET))
-        return break_own(mutex, f->err);
     while ((status = send_forget(mutex, f->err)) < 0 && hf_error_is_temporary(f->err) && wait_left_ms(f) > 0 &&
            hf_left(mutex) > 0) {
         repeated = true;

@@ -66,14 +66,6 @@ static void core_post_claim(void *core, const hf_id *claim)
     hf__client_unlock(client);
 }
 
-/* Only an attempt of its own tells the client when a lease began (contract 21). */
-static void core_post_grant(void *core, const hf_id *claim, int64_t fence, int64_t lease_ms, int64_t asked_us,
-                            int64_t since_us)
-{
-    (void)fence, (void)lease_ms, (void)asked_us, (void)since_us;
-    core_post_claim(core, claim);
-}
-
 static void core_set_life_fd(void *core, int fd)
 {
     ((hf_client *)core)->life_fd = hf__inherited_fd_of(fd);
@@ -160,7 +152,6 @@ static hf_client *client_new(const hf_client_options *options, bool manual)
         .core = client,
         .post = core_post,
         .post_claim = core_post_claim,
-        .post_grant = core_post_grant,
         .set_life_fd = core_set_life_fd,
         .set_life_path = core_set_life_path,
         .host = client->info.host,

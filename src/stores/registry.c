@@ -253,16 +253,9 @@ static bool is_valid(const hf_store_ops *ops)
            (ops->watch == NULL) == (ops->unwatch == NULL) && (ops->doze == NULL) == (ops->rouse == NULL);
 }
 
-/* Programs could register a store for etcd or Kubernetes before Holdfast had one. They keep theirs. */
-static bool is_reserved(const char *scheme)
-{
-    return packages_for(scheme) != NULL && strcmp(scheme, "etcd") != 0 && strcmp(scheme, "etcds") != 0 &&
-           strcmp(scheme, "kubernetes") != 0;
-}
-
 int hf_store_register(const hf_store_ops *ops)
 {
-    if (ops == NULL || !is_valid(ops) || is_reserved(ops->scheme))
+    if (ops == NULL || !is_valid(ops) || packages_for(ops->scheme) != NULL)
         return HF_EINVALID;
     for (size_t i = 0; i < REGISTERED_MAX; i++) {
         const hf_store_ops *other = NULL;

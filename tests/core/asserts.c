@@ -40,8 +40,8 @@ static void store_begin(hf_store *store, hf_request *request)
     request->status = HF_OK;
     if (request->claim != NULL)
         request->verdict = (hf_verdict){.answer = HF_GRANTED, .lease_ms = request->claim->lease_ms, .found = true};
-    for (size_t i = 0; i < request->count; i++)
-        request->renewals[i].answer = HF_RENEWAL_RENEWED;
+    for (size_t i = 0; request->verb == HF_VERB_RENEW && i < request->renew.count; i++)
+        request->renew.renewals[i].answer = HF_RENEWAL_RENEWED;
     if (fault != NEVER_DONE)
         request->done(request);
     if (fault == DONE_TWICE)

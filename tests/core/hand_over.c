@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Hand-overs, counted exactly: inside a local queue, and by a posted grant (contract 21). */
+/* Hand-overs, counted exactly: inside a local queue, and by a grant that the store has made and posted. */
 #include "base/time/clock.h"
 #include "hooked_store.h"
 
@@ -32,7 +32,7 @@ static void check_yield(hf_request *request)
     hooked_execute(request);
     if (request->verb != HF_VERB_ATTEMPT || request->verdict.answer != HF_GRANTED)
         return;
-    assert_int_equal(request->yield, grants > 0 && grants % LOCAL_GRANTS_MAX == 0);
+    assert_int_equal(request->attempt.yield, grants > 0 && grants % LOCAL_GRANTS_MAX == 0);
     grants++;
 }
 
@@ -77,35 +77,28 @@ static void refuse_first(hf_request *request)
     hooked_execute(request);
     if (request->verb != HF_VERB_ATTEMPT || ++attempts > 1)
         return;
-    assert_false(request->accepts_grant);
     last_claim = request->claim->id;
     request->verdict = (hf_verdict){.answer = HF_REFUSED, .again_ms = 10 * POSTED_MS};
 }
 
-static void enter_by_post(int64_t age_ms)
+static void enter_by_post(void)
 {
     attempts = 0;
     holder = NULL;
     hooked.hook = refuse_first;
     start(must_mutex(hooked.client, "n", NULL));
     hooked_pass(POSTED_MS);
-    hooked.env->post_grant(hooked.env->core, &last_claim, 77, POSTED_MS, hf__now_us(),
-                           hf__now_us() - age_ms * HF_US_PER_MS);
+    hooked.env->post_claim(hooked.env->core, &last_claim);
     hooked_pass(0);
 }
 
-/* The last two ages come from a step of the server's clock. */
 static void a_posted_grant_gets_its_whole_lease_from_an_attempt(void **state)
 {
-    const int64_t ages_ms[] = {10, POSTED_MS / 2, POSTED_MS + 1, -1};
-
     (void)state;
-    for (size_t i = 0; i < sizeof ages_ms / sizeof *ages_ms; i++) {
-        enter_by_post(ages_ms[i]);
-        assert_int_equal(attempts, 2);
-        assert_int_equal(hf_left(holder), hooked.env->watchdog_ms);
-        hf_free(holder);
-    }
+    enter_by_post();
+    assert_int_equal(attempts, 2);
+    assert_int_equal(hf_left(holder), hooked.env->watchdog_ms);
+    hf_free(holder);
 }
 
 static void withhold_reply(hf_request *request)
@@ -124,7 +117,7 @@ static void a_hung_renewal_of_another_lock_does_not_lose_a_posted_grant(void **s
     hooked_pass(lease_ms / 3);
     hf_request *renewal = hooked.pending;
     assert_non_null(renewal);
-    enter_by_post(10);
+    enter_by_post();
     hooked_pass(2 * POSTED_MS);
     assert_true(hf_left(holder) > POSTED_MS);
     hooked.pending = NULL;
@@ -141,7 +134,7 @@ static void fail_request(hf_request *request)
 static void a_short_renewal_does_not_put_off_the_watchdog(void **state)
 {
     (void)state;
-    enter_by_post(10);
+    enter_by_post();
     hooked.hook = fail_request;
     hooked_pass(hf_left(holder) - POSTED_MS);
     hooked.hook = hooked_execute;

@@ -146,7 +146,7 @@ static bool mock_release(hf_request *request)
     pthread_mutex_lock(&mutex);
     r = find(&request->claim->id, at_us);
     request->verdict.found = r != NULL;
-    if (r != NULL && request->to_shared)
+    if (r != NULL && request->release.to_shared)
         r->shared = true;
     else if (r != NULL)
         r->expires_us = 0;
@@ -167,8 +167,8 @@ static bool mock_renew(hf_request *request)
 
     mock.renewals++;
     pthread_mutex_lock(&mutex);
-    for (size_t i = 0; i < request->count; i++) {
-        hf_renewal *renewal = &request->renewals[i];
+    for (size_t i = 0; i < request->renew.count; i++) {
+        hf_renewal *renewal = &request->renew.renewals[i];
         row        *r = find(&renewal->claim->id, at_us);
         check_note(renewal->claim);
         mock.left_ms = renewal->left_ms;
@@ -222,8 +222,8 @@ static void execute(hf_request *request)
 static void break_renewed(hf_store *store, hf_request *request)
 {
     mock.again_ms = 0;
-    for (size_t i = 0; i < request->count; i++) {
-        hf_renewal *renewal = &request->renewals[i];
+    for (size_t i = 0; i < request->renew.count; i++) {
+        hf_renewal *renewal = &request->renew.renewals[i];
         pthread_mutex_lock(&mutex);
         row *r = find(&renewal->claim->id, now_us());
         if (r != NULL)

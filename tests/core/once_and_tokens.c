@@ -109,7 +109,7 @@ static void detach_slowly(hf_request *request)
     if (request->verb == HF_VERB_DETACH)
         hooked_pass(reply_ms);
     else
-        request->renewals[0].answer = HF_RENEWAL_GONE;
+        request->renew.renewals[0].answer = HF_RENEWAL_GONE;
 }
 
 static void a_renewal_beside_a_detach_reports_no_loss(void **state)

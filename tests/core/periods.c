@@ -344,7 +344,7 @@ static void a_late_report_of_a_break_spares_the_period_that_was_taken_again(void
     for (int i = 0; i < 200 && hooked.pending == NULL; i++)
         hooked_pass(100);
     assert_non_null(renewal = hooked.pending);
-    assert_int_equal(renewal->renewals[0].answer, HF_RENEWAL_GONE);
+    assert_int_equal(renewal->renew.renewals[0].answer, HF_RENEWAL_GONE);
     hooked.hook = hooked_execute;
     hf_free(plain);
     hooked_pass(0);
@@ -542,11 +542,11 @@ static void a_period_that_was_done_in_advance_is_not_missed(void **state)
 
 static void lose_ends_of_runs(hf_request *request)
 {
-    bool is_end = request->verb == HF_VERB_RELEASE && request->note != NULL &&
+    bool is_end = request->verb == HF_VERB_RELEASE && request->release.note != NULL &&
                   strncmp(request->claim->name, HF_JOB_INFIX ".", strlen(HF_JOB_INFIX ".")) == 0;
 
     if (is_end)
-        request->note = NULL;
+        request->release.note = NULL;
     hooked_execute(request);
 }
 

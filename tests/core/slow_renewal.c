@@ -9,7 +9,7 @@
 static void hold_the_reply_for_slow(hf_request *request)
 {
     hooked_execute(request);
-    if (request->verb == HF_VERB_RENEW && strcmp(request->renewals[0].claim->name, "slow") == 0)
+    if (request->verb == HF_VERB_RENEW && strcmp(request->renew.renewals[0].claim->name, "slow") == 0)
         hooked.pending = request;
 }
 
@@ -17,7 +17,7 @@ static void deliver_the_reply(void)
 {
     hf_request *request = hooked.pending;
 
-    assert_true(hf__now_us() > request->deadline_us && hf__now_us() < request->useful_until_us);
+    assert_true(hf__now_us() > request->deadline_us && hf__now_us() < request->renew.useful_until_us);
     hooked.pending = NULL;
     hooked.hook = hooked_execute;
     request->done(request);
@@ -49,18 +49,18 @@ static void a_late_reply_counts_and_holds_up_no_other_grant(void **state)
 /* The hook's server needs a second for a renewal, and has room for only its most urgent claim. */
 static void renew_one_each_second(hf_request *request)
 {
-    hf_renewal *all = request->renewals;
-    size_t      count = request->count;
+    hf_renewal *all = request->renew.renewals;
+    size_t      count = request->renew.count;
 
     if (request->verb != HF_VERB_RENEW) {
         hooked_execute(request);
         return;
     }
-    request->renewals += count - 1;
-    request->count = 1;
+    request->renew.renewals += count - 1;
+    request->renew.count = 1;
     hooked_execute(request);
-    request->renewals = all;
-    request->count = count;
+    request->renew.renewals = all;
+    request->renew.count = count;
     for (size_t i = 0; i + 1 < count; i++)
         all[i].answer = HF_RENEWAL_DEFERRED;
     hooked.pending = request;
@@ -116,7 +116,7 @@ enum { CROWD = 70000 };
 /* The hook's server times out on a renewal of more than 20,000 claims. pass_seconds() delivers its replies. */
 static void renew_up_to_20000(hf_request *request)
 {
-    if (request->verb == HF_VERB_RENEW && request->count > 20000)
+    if (request->verb == HF_VERB_RENEW && request->renew.count > 20000)
         request->status = request->err.status = HF_EUNREACHABLE;
     else
         hooked_execute(request);

@@ -25,7 +25,7 @@ static void version_1_is_read_and_written(void **state)
     assert_int_equal(token.claim.limit, 4);
     assert_int_equal(token.claim.weight, 2);
     assert_int_equal(token.claim.lease_ms, 1000);
-    assert_int_equal(token.claim.mark, 5);
+    assert_int_equal(token.claim.cookie, 5);
     assert_int_equal(token.claim.fence, 6);
     assert_int_equal(token.not_after_us, 7);
     assert_true(token.claim.fair);
@@ -41,7 +41,7 @@ static void the_longest_token_fits(void **state)
     hf_claim claim = {.name = name, .note = note, .once = &terms, .kind = HF_KIND_MUTEX, .mode = HF_MODE_EXCLUSIVE};
 
     claim.limit = claim.weight = 1;
-    claim.lease_ms = claim.mark = claim.fence = INT64_MIN;
+    claim.lease_ms = claim.cookie = claim.fence = INT64_MIN;
     memset(name, 0xff, sizeof name - 1);
     memset(note, '\n', sizeof note - 1);
     hf__token_format(text, &claim, (hf__issue){HF_EPOCH_MAX, 4102444800000}, -1);
@@ -49,7 +49,7 @@ static void the_longest_token_fits(void **state)
     assert_true(token.issue.epoch == HF_EPOCH_MAX && token.issue.wall_ms == 4102444800000);
     assert_string_equal(token.claim.name, name);
     assert_string_equal(token.claim.note, note);
-    assert_true(token.claim.mark == INT64_MIN && token.claim.once->tries == INT64_MAX && token.claim.once->counted);
+    assert_true(token.claim.cookie == INT64_MIN && token.claim.once->tries == INT64_MAX && token.claim.once->counted);
     assert_memory_equal(token.claim.once->digest, terms.digest, HF_DIGEST_SIZE);
 }
 

@@ -112,9 +112,9 @@ void hf__client_leave(hf_client *client)
 
 void hf__client_note_release(hf_client *client, const hf_request *release, int64_t now_us)
 {
-    int64_t until_us = hf__after_ms(now_us, release->keep_ms);
+    int64_t until_us = hf__after_ms(now_us, release->release.keep_ms);
 
-    if (release->keep_ms > 0 && release->verdict.found && hf__client_can(client, HF_CAP_LINGER) &&
+    if (release->release.keep_ms > 0 && release->verdict.found && hf__client_can(client, HF_CAP_LINGER) &&
         until_us > client->lingers_until_us)
         client->lingers_until_us = until_us;
 }

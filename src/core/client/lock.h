@@ -19,17 +19,17 @@ struct hf__result;
 struct hf__unconfirmed;
 
 struct hf_lock {
-    hf_client  *client; /* of an hf_all: its first member's, which reports its non-blocking operations */
-    hf_lost_fn *lost;
-    void       *lost_arg;
-    int64_t     lease_ms; /* fixed; 0: the watchdog's */
-    int64_t     max_hold_ms, min_hold_ms;
-    int64_t     limit, weight;
-    uint64_t    number; /* identifies the handle as an owner */
-    int         kind, mode;
-    bool        fair;
-    bool        breaks_itself; /* for hf_forget(), so its loss is not counted */
-    bool        by_handle;     /* owner = HF_OWNER_HANDLE */
+    hf_client   *client; /* of an hf_all: its first member's, which reports its non-blocking operations */
+    hf_lost_fn  *lost;
+    void        *lost_arg;
+    int64_t      lease_ms; /* fixed; 0: the watchdog's */
+    int64_t      max_hold_ms, min_hold_ms;
+    int64_t      limit, weight;
+    uint64_t     number; /* identifies the handle as an owner */
+    enum hf_kind kind;
+    enum hf_mode mode;
+    bool         fair;
+    bool         by_handle; /* owner = HF_OWNER_HANDLE */
 
     bool                occupied;      /* by a handle-owned acquire or grant; further acquires queue */
     bool                cancel_next;   /* hf_cancel() found no waiter */

@@ -51,16 +51,16 @@ void hf__once_fill_release(const hf__once *once, hf_request *release)
         return;
     if (once->result == NULL) {
         if (once->terms.counted) {
-            release->try_end = once->entered ? HF_TRY_FAILED : HF_TRY_UNUSED;
-            release->note = once->last_note;
+            release->release.try_end = once->entered ? HF_TRY_FAILED : HF_TRY_UNUSED;
+            release->release.note = once->last_note;
         }
         return;
     }
-    release->complete = true;
-    release->result = once->result->bytes;
-    release->result_len = once->result->len;
-    release->note = once->result->note[0] != '\0' ? once->result->note : NULL;
-    release->keep_ms = 0; /* the mark keeps other callers out */
+    release->release.complete = true;
+    release->release.result = once->result->bytes;
+    release->release.result_len = once->result->len;
+    release->release.note = once->result->note[0] != '\0' ? once->result->note : NULL;
+    release->release.keep_ms = 0; /* the mark keeps other callers out */
 }
 
 void hf__mark_copy(hf__mark *copy, const hf_once_terms *terms, const hf_mark *mark, const unsigned char *digest,

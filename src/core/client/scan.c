@@ -57,11 +57,11 @@ int hf__scan_run(hf__scan *scan, const char *name, hf_error *err)
 {
     hf_request request = {.verb = scan->each != NULL ? HF_VERB_LIST : HF_VERB_LIST_MARKS,
                           .name = name,
-                          .each = report_entry,
-                          .each_mark = report_mark,
-                          .each_arg = scan,
-                          .prefix = scan->prefix,
-                          .next_page = name == NULL ? next_page : NULL};
+                          .list.each = report_entry,
+                          .list.each_mark = report_mark,
+                          .list.arg = scan,
+                          .list.prefix = scan->prefix,
+                          .list.next_page = name == NULL ? next_page : NULL};
     int        status = hf__call_admin(scan->client, &request, err);
 
     return status == HF_OK && scan->closed ? hf__fail(err, HF_ECLOSED, "the client was closed") : status;

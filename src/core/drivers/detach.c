@@ -61,7 +61,7 @@ static int on_detached(hf__held_grant *held, const hf_claim *claim, char token[H
     if (!held->attached)
         held->claim.origin = held->client->env.client;
     held->claim.detached = true;
-    held->claim.mark = claim->mark;
+    held->claim.cookie = claim->cookie;
     held->claim.lease_ms = claim->lease_ms;
     if (hf__held_grant_is_lost(held, hf__now_us()))
         return hf__fail(err, HF_LOST, "the grant ended before the store's reply came");
@@ -134,7 +134,7 @@ int hf__attach(hf_lock *lock, const hf__token *token, hf_grant *grant, hf_error 
     held->attached = held->claim.detached = true;
     held->claim.id = token->claim.id;
     held->claim.origin = token->claim.origin;
-    held->claim.mark = token->claim.mark;
+    held->claim.cookie = token->claim.cookie;
     held->claim.fence = token->claim.fence;
     held->issue = token->issue;
     held->not_after_us = token->not_after_us;

@@ -35,11 +35,11 @@ bool hf__renewer_init(hf__renewer *renewer, hf_client *client)
 
 static void free_batch(hf__renewal_batch *batch)
 {
-    for (size_t i = 0; i < batch->request.count; i++)
+    for (size_t i = 0; i < batch->request.renew.count; i++)
         hf__held_grant_unref(batch->grants[i]);
     free(batch->claims);
     free(batch->grants);
-    free(batch->request.renewals);
+    free(batch->request.renew.renewals);
     *batch = (hf__renewal_batch){.in_flight = false};
 }
 
@@ -106,10 +106,11 @@ static hf__held_grant *take_due(hf__renewer *renewer, int64_t now_us, size_t *co
 
 static bool alloc_batch(hf__renewal_batch *batch, size_t count)
 {
+    batch->request.verb = HF_VERB_RENEW;
     batch->claims = calloc(count, sizeof *batch->claims);
     batch->grants = calloc(count, sizeof(struct hf__held_grant *));
-    batch->request.renewals = calloc(count, sizeof *batch->request.renewals);
-    return batch->claims != NULL && batch->grants != NULL && batch->request.renewals != NULL;
+    batch->request.renew.renewals = calloc(count, sizeof *batch->request.renew.renewals);
+    return batch->claims != NULL && batch->grants != NULL && batch->request.renew.renewals != NULL;
 }
 
 static void postpone(hf__renewer *renewer, hf__held_grant *list, int64_t at_us)
@@ -124,17 +125,17 @@ static void fill_batch(hf__renewal_batch *batch, hf__held_grant *list, int64_t n
     size_t i = 0;
 
     for (hf__held_grant *held = list; held != NULL; held = held->next_due, i++) {
-        hf_renewal *renewal = &batch->request.renewals[i];
+        hf_renewal *renewal = &batch->request.renew.renewals[i];
         batch->grants[i] = hf__held_grant_ref(held);
         batch->claims[i] = held->claim;
         renewal->claim = &batch->claims[i];
         held->notified = false;
         renewal->lease_ms = hf__held_grant_renewal_ms(held, now_us);
         renewal->left_ms = hf__ms_until(held->deadline_us, now_us);
-        hf__held_grant_note_request(held, renewal->lease_ms, batch->request.useful_until_us);
+        hf__held_grant_note_request(held, renewal->lease_ms, batch->request.renew.useful_until_us);
         hf__heap_set(&batch->client->renewer.renewals, &held->renewal_timer, held->deadline_us);
     }
-    batch->request.count = i;
+    batch->request.renew.count = i;
 }
 
 static void renewal_done(hf_request *request)
@@ -193,9 +194,8 @@ static hf__renewal_batch *prepare_renewal(hf_client *client, int64_t now_us)
     bound_us = useful_until_us(client, list, now_us);
     batch->client = client;
     batch->overdue_us = MIN(hf__after_ms(now_us, client->server_timeout_ms), bound_us);
-    batch->request.verb = HF_VERB_RENEW;
     batch->request.deadline_us = batch->overdue_us;
-    batch->request.useful_until_us = batch == renewer->batches ? bound_us : batch->overdue_us;
+    batch->request.renew.useful_until_us = batch == renewer->batches ? bound_us : batch->overdue_us;
     batch->request.owner = batch;
     batch->request.done = renewal_done;
     fill_batch(batch, list, now_us);
@@ -221,7 +221,7 @@ static bool has_left_one_behind(const hf__renewal_batch *batch, int64_t now_us)
 {
     const hf__held_grant *next = next_to_renew(&batch->client->renewer);
 
-    return batch->request.count == BATCH_MAX && next != NULL &&
+    return batch->request.renew.count == BATCH_MAX && next != NULL &&
            now_us - next->renewal_timer.at_us > (next->deadline_us - now_us) / 3 &&
            has_used_half(next, hf__held_grant_renewal_ms(next, now_us), now_us);
 }
@@ -231,9 +231,9 @@ static int64_t whole_batch_ms(const hf__renewal_batch *batch, int64_t now_us)
 {
     int64_t sent = 0;
 
-    for (size_t i = 0; i < batch->request.count; i++)
-        sent += batch->request.renewals[i].answer != HF_RENEWAL_DEFERRED;
-    return hf__ms_until(now_us, batch->sent_us) * (int64_t)batch->request.count / MAX(sent, 1);
+    for (size_t i = 0; i < batch->request.renew.count; i++)
+        sent += batch->request.renew.renewals[i].answer != HF_RENEWAL_DEFERRED;
+    return hf__ms_until(now_us, batch->sent_us) * (int64_t)batch->request.renew.count / MAX(sent, 1);
 }
 
 /* The last lease of a grant with a longest hold may be short, which says nothing about the store's speed. */
@@ -252,8 +252,8 @@ static bool is_late(const hf__renewal_batch *batch, int64_t now_us)
 
     if (now_us > batch->overdue_us)
         return false;
-    for (size_t i = 0; i < batch->request.count; i++) {
-        const hf_renewal *renewal = &batch->request.renewals[i];
+    for (size_t i = 0; i < batch->request.renew.count; i++) {
+        const hf_renewal *renewal = &batch->request.renew.renewals[i];
         if (renewal->answer == HF_RENEWAL_DEFERRED && is_behind(batch->grants[i], renewal->lease_ms, whole_ms, now_us))
             return true;
         all_answered = all_answered && renewal->answer != HF_RENEWAL_UNKNOWN;
@@ -272,10 +272,10 @@ static void note_lateness(hf_client *client, bool late, int64_t now_us)
 /* An unanswered claim may belong to a dead node, which must not delay the attempts on other nodes. */
 static bool is_slow(const hf__renewal_batch *batch, int64_t now_us)
 {
-    for (size_t i = 0; i < batch->request.count; i++)
-        if (batch->request.renewals[i].answer == HF_RENEWAL_UNKNOWN)
+    for (size_t i = 0; i < batch->request.renew.count; i++)
+        if (batch->request.renew.renewals[i].answer == HF_RENEWAL_UNKNOWN)
             return false;
-    return batch->request.count >= LARGE_BATCH &&
+    return batch->request.renew.count >= LARGE_BATCH &&
            whole_batch_ms(batch, now_us) > batch->client->server_timeout_ms * 3 / 4;
 }
 
@@ -286,8 +286,8 @@ static void handle_reply(hf__renewal_batch *batch, int64_t now_us)
 
     if (failed)
         batch->client->stats.server_errors++;
-    for (size_t i = 0; i < batch->request.count; i++) {
-        hf_renewal *renewal = &batch->request.renewals[i];
+    for (size_t i = 0; i < batch->request.renew.count; i++) {
+        hf_renewal *renewal = &batch->request.renew.renewals[i];
         if (failed || is_outdated(renewal, batch->grants[i]))
             renewal->answer = HF_RENEWAL_UNKNOWN;
         hf__held_grant_renewed(batch->grants[i], renewal, batch->sent_us, now_us);
@@ -312,7 +312,7 @@ static bool renew_due_grants(hf_client *client)
     set_expired_lost(&client->renewer, now_us);
     batch = prepare_renewal(client, now_us);
     HF_ASSERT(batch == NULL || !hf__client_can(client, HF_CAP_IN_CALL) ||
-                  batch->request.useful_until_us <= hf__schedule_first_deadline(&client->renewer),
+                  batch->request.renew.useful_until_us <= hf__schedule_first_deadline(&client->renewer),
               "no request blocks the renewer past the earliest local deadline");
     hf__client_unlock(client);
     if (batch != NULL)

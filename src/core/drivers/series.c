@@ -36,8 +36,8 @@ hf_mark hf__series_mark(hf__series *s, const char *name)
 {
     hf_mark mark = {0};
 
-    hf__series_run(s,
-                   &(hf_request){.verb = HF_VERB_LIST_MARKS, .name = name, .each_mark = copy_mark, .each_arg = &mark});
+    hf__series_run(
+        s, &(hf_request){.verb = HF_VERB_LIST_MARKS, .name = name, .list.each_mark = copy_mark, .list.arg = &mark});
     return mark;
 }
 
@@ -52,6 +52,6 @@ hf_entry hf__series_holder(hf__series *s, const char *name)
 {
     hf_entry holder = {0};
 
-    hf__series_run(s, &(hf_request){.verb = HF_VERB_LIST, .name = name, .each = copy_holder, .each_arg = &holder});
+    hf__series_run(s, &(hf_request){.verb = HF_VERB_LIST, .name = name, .list.each = copy_holder, .list.arg = &holder});
     return holder;
 }

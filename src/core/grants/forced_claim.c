@@ -37,7 +37,7 @@ bool hf__forced_claim_adopt(hf_lock *lock, hf__held_grant *held)
         return false;
     }
     held->claim.id = forced->claim.id;
-    held->claim.mark = forced->claim.mark;
+    held->claim.cookie = forced->claim.cookie;
     held->not_after_us = forced->not_after_us;
     held->leased_until_us = forced->leased_until_us;
     hf__held_grant_unref(take(lock));

@@ -215,7 +215,7 @@ void hf__held_grant_fill_attempt(hf__held_grant *held, hf_request *request, int6
     request->verb = HF_VERB_ATTEMPT;
     request->claim = &held->claim;
     request->deadline_us = deadline_us;
-    request->momentary = held->momentary;
+    request->attempt.momentary = held->momentary;
     if (hf__client_can(client, HF_CAP_LATE))
         request->not_after_us = client->store->ops->clock_us(client->store) + (deadline_us - now_us);
     hf__held_grant_note_request(held, held->claim.lease_ms, deadline_us);
@@ -229,7 +229,7 @@ void hf__held_grant_fill_release(hf__held_grant *held, hf_request *request, int6
     request->claim = &held->claim;
     request->deadline_us = deadline_us;
     request->not_after_us = held->not_after_us;
-    request->unanswered = held->not_after_us != 0;
+    request->release.unanswered = held->not_after_us != 0;
     hf__once_fill_release(held->once, request);
     held->client->stats.releases++;
 }
@@ -243,7 +243,7 @@ static void ignore_mark(hf_request *request, const hf_mark *mark, const unsigned
 void hf__held_grant_fill_mark(hf__held_grant *held, hf_request *request, int64_t deadline_us, int64_t now_us)
 {
     hf__held_grant_fill_attempt(held, request, deadline_us, now_us);
-    request->marked = ignore_mark;
+    request->attempt.marked = ignore_mark;
 }
 
 bool hf__held_grant_mark_is_settled(hf__held_grant *held, const hf_request *attempt)
@@ -433,7 +433,7 @@ static void set_one_lost(hf__held_grant *held)
     if (held->state != HF__GRANT_HELD)
         return;
     held->state = HF__GRANT_LOST;
-    client->stats.lost += !held->derived && (held->levels.lock == NULL || !held->levels.lock->breaks_itself);
+    client->stats.lost += !held->derived;
     hf__schedule_remove(held);
     hf__local_queue_grant_ended(held);
     for (hf__levels *levels = &held->levels; levels != NULL; levels = levels->next) {

@@ -47,8 +47,10 @@ static int add_grants(renew_call *call, hf_lock *lock, hf_error *err)
 static void fill_request(renew_call *call)
 {
     call->sent_us = hf__now_us();
-    call->request = (hf_request){
-        .verb = HF_VERB_RENEW, .renewals = call->renewals, .count = call->count, .deadline_us = call->deadline_us};
+    call->request = (hf_request){.verb = HF_VERB_RENEW,
+                                 .renew.renewals = call->renewals,
+                                 .renew.count = call->count,
+                                 .deadline_us = call->deadline_us};
     for (size_t i = 0; i < call->count; i++) {
         entry  *each = &call->entries[i];
         int64_t lease_ms = MIN(call->lease_ms > 0 ? call->lease_ms : each->held->claim.lease_ms,

@@ -41,10 +41,10 @@ static void count_pending(const hf__held_grant *held)
 /* A grant has at most one pending release: a release replaces a pending downgrade. */
 void hf__pending_release_add(hf__held_grant *held, const hf_request *release, int64_t now_us)
 {
-    HF_ASSERT(release->to_shared || held->state != HF__GRANT_HELD,
+    HF_ASSERT(release->release.to_shared || held->state != HF__GRANT_HELD,
               "the core never releases a grant on which its owner still relies");
-    held->pending_downgrade = release->to_shared;
-    held->keep_until_us = release->keep_ms > 0 ? hf__after_ms(now_us, release->keep_ms) : 0;
+    held->pending_downgrade = release->release.to_shared;
+    held->keep_until_us = release->release.keep_ms > 0 ? hf__after_ms(now_us, release->release.keep_ms) : 0;
     held->retries = 0;
     hf__held_grant_drop_note(held);
     if (held->retry_timer.position != 0)
@@ -56,7 +56,7 @@ void hf__pending_release_add(hf__held_grant *held, const hf_request *release, in
 
 void hf__pending_release_add_unsent(hf__held_grant *held, int64_t keep_ms, int64_t now_us)
 {
-    hf__pending_release_add(held, &(hf_request){.keep_ms = keep_ms}, now_us);
+    hf__pending_release_add(held, &(hf_request){.verb = HF_VERB_RELEASE, .release.keep_ms = keep_ms}, now_us);
     schedule_retry(held, UNSENT_US);
 }
 
@@ -148,7 +148,7 @@ static void handle_attempt(const hf__release_retry *retry, int64_t now_us)
 {
     hf__held_grant *held = retry->held;
 
-    held->claim.mark = retry->claim.mark;
+    held->claim.cookie = retry->claim.cookie;
     held->pending_attempt = !hf__held_grant_mark_is_settled(held, &retry->request);
     hf__held_grant_note_request(held, held->claim.lease_ms, now_us);
     if (held->pending_attempt) {
@@ -156,7 +156,7 @@ static void handle_attempt(const hf__release_retry *retry, int64_t now_us)
         return;
     }
     held->retries = 0;
-    if (held->once->on_settled(held, &retry->request) || retry->request.released)
+    if (held->once->on_settled(held, &retry->request) || retry->request.attempt.released)
         remove_pending(held->client, held);
     else
         schedule_retry(held, now_us);
@@ -235,8 +235,8 @@ static void prepare(hf__release_retry *retry, hf__held_grant *held, int64_t now_
         hf__held_grant_fill_mark(held, request, deadline_us, now_us);
     } else {
         hf__held_grant_fill_release(held, request, deadline_us);
-        request->to_shared = held->pending_downgrade;
-        request->keep_ms = hf__ms_until(held->keep_until_us, now_us);
+        request->release.to_shared = held->pending_downgrade;
+        request->release.keep_ms = hf__ms_until(held->keep_until_us, now_us);
     }
     retry->held = held;
     retry->claim = held->claim;

@@ -21,7 +21,7 @@ static void record(hf__unconfirmed *unconfirmed, const hf_request *request)
     if (request->status != HF_OK) {
         unconfirmed->outcome = request->err;
         unconfirmed->outcome.status = request->status == HF_EINVALID ? HF_EUNREACHABLE : request->status;
-    } else if (request->complete && !request->verdict.found) {
+    } else if (request->release.complete && !request->verdict.found) {
         hf__fail(&unconfirmed->outcome, HF_LOST, "the grant had ended before the store could mark its work done");
     } else {
         unconfirmed->outcome.status = HF_OK;
@@ -40,7 +40,7 @@ void hf__unconfirmed_follow(hf_lock *lock, hf__held_grant *held, const hf_reques
 
 void hf__unconfirmed_on_reply(hf__held_grant *held, const hf_request *retry)
 {
-    if (held->unconfirmed != NULL && !retry->to_shared)
+    if (held->unconfirmed != NULL && !retry->release.to_shared)
         record(held->unconfirmed, retry);
 }
 

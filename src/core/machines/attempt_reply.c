@@ -47,7 +47,7 @@ static int on_granted(hf__acquire *a, int64_t now_us)
 /* The store has removed the claim (contract 15). Only an attempt that is still on its way could bring it back. */
 int hf__claim_on_marked(hf__acquire *a, const char *period, int64_t now_us)
 {
-    a->needs_undo = a->held->not_after_us != 0 || a->request.unanswered;
+    a->needs_undo = a->held->not_after_us != 0 || a->request.attempt.unanswered;
     a->status = hf__mark_report(&a->mark, a->lock, period, &a->err);
     hf__local_queue_dissolve(a);
     return hf__claim_give_up(a, now_us);

@@ -178,12 +178,12 @@ int hf__claim_send_attempt(hf__acquire *a, int64_t now_us)
     a->far_back = a->far_back && a->seen == a->waiter.count;
     a->seen = a->waiter.count;
     hf__held_grant_fill_attempt(a->held, &a->request, hf__claim_request_deadline(a, now_us), now_us);
-    a->request.marked = hf__claim_copy_mark;
-    a->request.queue = a->until_us > now_us && may_queue(a);
-    a->request.may_stay = a->request.queue && choose_to_stay(a, now_us);
-    a->request.yield = a->yields || now_us < a->yields_until_us;
+    a->request.attempt.marked = hf__claim_copy_mark;
+    a->request.attempt.queue = a->until_us > now_us && may_queue(a);
+    a->request.attempt.may_stay = a->request.attempt.queue && choose_to_stay(a, now_us);
+    a->request.attempt.yield = a->yields || now_us < a->yields_until_us;
     a->yields = a->handed_over = false;
-    a->request.place_until_us = a->place_until_us;
+    a->request.attempt.place_until_us = a->place_until_us;
     a->sent_us = now_us;
     return HF__NEXT_SEND;
 }
@@ -262,8 +262,7 @@ bool hf__claim_lease_is_short(const hf__acquire *a)
  * try that gets its whole lease only then, because its mark must outlast that lease. */
 static void defer_count(hf__acquire *a)
 {
-    if (a->held->once != NULL && (a->lock->terms.tries > 0 || hf__claim_lease_is_short(a)) &&
-        hf__client_can(a->lock->client, HF_CAP_TRIES))
+    if (a->held->once != NULL && (a->lock->terms.tries > 0 || hf__claim_lease_is_short(a)))
         a->held->once->terms.counted = false;
 }
 
@@ -438,11 +437,11 @@ static void note_place(hf__acquire *a)
     const hf_verdict *verdict = &a->request.verdict;
     hf__queue_view   *view = hf__waiters_view(&a->waiter);
 
-    if (view != NULL && !a->request.stayed)
+    if (view != NULL && !a->request.attempt.stayed)
         view->holder = verdict->holder;
     a->holder = view != NULL ? view->holder : verdict->holder;
     a->place = verdict->place;
-    a->far_back = a->request.stayed || verdict->place > NEAR_PLACES;
+    a->far_back = a->request.attempt.stayed || verdict->place > NEAR_PLACES;
 }
 
 int hf__claim_on_refused(hf__acquire *a, int64_t now_us)
@@ -451,8 +450,8 @@ int hf__claim_on_refused(hf__acquire *a, int64_t now_us)
     int64_t           wake_us = hf__after_ms(now_us, verdict->again_ms);
     int64_t           renew_us = place_renewal_us(a);
 
-    a->needs_undo = a->needs_undo || a->request.queue;
-    if (a->request.queue)
+    a->needs_undo = a->needs_undo || a->request.attempt.queue;
+    if (a->request.attempt.queue)
         a->place_until_us = hf__after_ms(a->sent_us, verdict->lease_ms);
     a->failures = 0;
     a->status = HF_BUSY;
@@ -465,10 +464,10 @@ int hf__claim_on_refused(hf__acquire *a, int64_t now_us)
     hf__local_queue_rejoin(a);
     if (a->waiter.muted)
         wake_us = renew_us;
-    if (a->request.yield && a->sent_us >= a->yields_until_us)
+    if (a->request.attempt.yield && a->sent_us >= a->yields_until_us)
         a->yields_until_us = hf__after_ms(now_us, YIELD_MS);
     a->parked = false; /* no hand-over until the store's watch() has been called */
-    return wait_until(a, a->request.queue && renew_us < wake_us ? renew_us : wake_us, HF__PHASE_WAIT);
+    return wait_until(a, a->request.attempt.queue && renew_us < wake_us ? renew_us : wake_us, HF__PHASE_WAIT);
 }
 
 /* Returns true if a retry may succeed soon. */
@@ -498,7 +497,7 @@ int hf__claim_on_failed(hf__acquire *a, int64_t now_us)
     hf__client_name_timeout(a->lock->client, a->sent_us, &a->err);
     if (goes_on)
         hf__local_queue_save_status(a, now_us);
-    if (a->request.late && a->failures == 1 && is_transient(a->status) && now_us < a->budget_us)
+    if (a->request.attempt.late && a->failures == 1 && is_transient(a->status) && now_us < a->budget_us)
         return hf__claim_send_attempt(a, now_us); /* the store's clock jumped: even HF_NOWAIT gets a second attempt */
     if (hf__claim_is_over(a, now_us) || !goes_on)
         return hf__claim_give_up(a, now_us);

@@ -40,9 +40,9 @@ static void fill_request(hf__release *release, bool completes, int64_t now_us)
     release->claim = held->claim;
     if (release->downgrade)
         request->claim = &release->claim;
-    request->to_shared = release->downgrade;
+    request->release.to_shared = release->downgrade;
     if (!release->was_lost && !release->downgrade && !completes && held_ms < held->min_hold_ms)
-        request->keep_ms = held->min_hold_ms - held_ms;
+        request->release.keep_ms = held->min_hold_ms - held_ms;
 }
 
 /* Under the mutex. */
@@ -86,7 +86,7 @@ static void end_grant(hf__release *release, hf__held_grant *held, int64_t now_us
         release->result = NULL;
     }
     fill_request(release, completes, hf__now_us());
-    if (client->closed || release->was_lost || release->request.keep_ms > 0)
+    if (client->closed || release->was_lost || release->request.release.keep_ms > 0)
         hf__local_queue_grant_ended(held);
     else
         release->next = hf__acquire_hand_over(held, hf__now_us());
@@ -244,7 +244,7 @@ bool hf__release_end_wait(hf__release *release)
 /* From hf_complete(), HF_EINVALID and HF_EEXHAUSTED would tell the caller that it still holds the grant. */
 static int failure_status(const hf_request *request, hf_error *err)
 {
-    bool misleading = request->complete && (request->status == HF_EINVALID || request->status == HF_EEXHAUSTED);
+    bool misleading = request->release.complete && (request->status == HF_EINVALID || request->status == HF_EEXHAUSTED);
     int  status = misleading ? HF_EUNREACHABLE : request->status;
 
     if (err != NULL) {
@@ -257,7 +257,7 @@ static int failure_status(const hf_request *request, hf_error *err)
 /* Under the mutex. Partners have two releases, and a downgrade's grant counts when it is set to lost. */
 static int count_loss(const hf__release *release, hf_error *err)
 {
-    if (release->status != HF_LOST && !release->downgrade && !release->lock->breaks_itself)
+    if (release->status != HF_LOST && !release->downgrade)
         release->held->client->stats.lost++;
     return lost_status(err);
 }
@@ -323,7 +323,7 @@ static void settle(hf__release *release, hf_error *err)
 {
     int status = release_status(release, err);
 
-    if (status != HF_OK || release->request.complete)
+    if (status != HF_OK || release->request.release.complete)
         release->status = status;
     if (status < 0 && !release->downgrade)
         hf__unconfirmed_follow(release->lock, release->held, &release->request);
@@ -530,7 +530,7 @@ static void release_now(hf_client *client, hf__release *release, int64_t bound_u
 /* Under the mutex. The renewer sends many releases side by side. */
 static void leave_to_renewer(hf__release *release, int64_t now_us)
 {
-    hf__pending_release_add_unsent(release->held, release->request.keep_ms, now_us);
+    hf__pending_release_add_unsent(release->held, release->request.release.keep_ms, now_us);
     if (release->partner != NULL)
         hf__pending_release_add_unsent(release->partner, 0, now_us);
     if (release->extension != NULL)

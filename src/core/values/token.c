@@ -65,7 +65,7 @@ static void put_claim(fields *out, const hf_claim *claim, hf__issue issue)
     put_number(out, claim->limit);
     put_number(out, claim->weight);
     put_number(out, claim->lease_ms);
-    put_number(out, claim->mark);
+    put_number(out, claim->cookie);
     put_number(out, claim->fence);
     put_number(out, (claim->fair ? FAIR : 0) | (once != NULL ? ONCE : 0) |
                         (once != NULL && once->counted ? COUNTED : 0) | issue.epoch << EPOCH_SHIFT |
@@ -142,7 +142,7 @@ static void get_claim(fields *in, hf__token *token)
     claim->limit = get_number(in);
     claim->weight = get_number(in);
     claim->lease_ms = get_number(in);
-    claim->mark = get_number(in);
+    claim->cookie = get_number(in);
     claim->fence = get_number(in);
     flags = get_number(in);
     token->issue = (hf__issue){flags >> EPOCH_SHIFT & EPOCH_MASK, flags >> TIME_SHIFT & TIME_MASK};

@@ -43,7 +43,7 @@ int hf__job_scan_periods(hf__scan *scan, const char *name, hf_error *err)
 
 static int64_t break_name(hf__series *s, const char *name, const char *claim)
 {
-    hf_request request = {.verb = HF_VERB_BREAK, .name = name, .claim_hex = claim};
+    hf_request request = {.verb = HF_VERB_BREAK, .name = name, .breaking.claim_hex = claim};
 
     return hf__series_run(s, &request) ? request.verdict.removed : 0;
 }

@@ -67,7 +67,7 @@ static int send_zone_probe(hf__acquire *a, int64_t now_us)
     if (job->zone_probe == NULL)
         return hf__claim_out_of_memory(a, now_us);
     hf__held_grant_fill_attempt(job->zone_probe, &a->request, hf__claim_request_deadline(a, now_us), now_us);
-    a->request.marked = hf__claim_copy_mark;
+    a->request.attempt.marked = hf__claim_copy_mark;
     return HF__NEXT_SEND;
 }
 
@@ -75,7 +75,7 @@ static int send_confirmation(hf__acquire *a, int64_t now_us)
 {
     HF_ASSERT(a->partner != NULL && a->needs_undo, "a job confirms its period while it has its name");
     hf__job_acquire_confirm(job_of(a), a->partner, &a->request, hf__claim_request_deadline(a, now_us), now_us);
-    a->request.marked = hf__claim_copy_mark;
+    a->request.attempt.marked = hf__claim_copy_mark;
     return HF__NEXT_SEND;
 }
 
@@ -144,7 +144,7 @@ static int on_zone_probe_reply(hf__acquire *a, int64_t now_us)
     hf__job_acquire *job = job_of(a);
     hf__held_grant  *probe = job->zone_probe;
     int              answer = a->request.status == HF_OK ? a->request.verdict.answer : HF_REFUSED;
-    bool             is_held = answer == HF_GRANTED && !a->request.released;
+    bool             is_held = answer == HF_GRANTED && !a->request.attempt.released;
     bool             has_failed = a->request.status != HF_OK && !probe_has_answer(a);
 
     job->zone_probe = NULL;
@@ -156,7 +156,7 @@ static int on_zone_probe_reply(hf__acquire *a, int64_t now_us)
     }
     if (has_failed)
         probe->not_after_us = a->request.not_after_us;
-    if (has_failed || is_held || a->request.unanswered)
+    if (has_failed || is_held || a->request.attempt.unanswered)
         hf__pending_release_add_unsent(probe, 0, now_us);
     else
         hf__held_grant_unref(probe);
@@ -241,7 +241,8 @@ static int on_probe_answer(hf__acquire *a, int64_t now_us)
     hf__job_acquire *job = job_of(a);
     bool             is_marked = a->request.status == HF_OK && a->request.verdict.answer == HF_MARKED;
 
-    a->needs_undo = !(is_marked || a->request.released) || a->held->not_after_us != 0 || a->request.unanswered;
+    a->needs_undo =
+        !(is_marked || a->request.attempt.released) || a->held->not_after_us != 0 || a->request.attempt.unanswered;
     if (!is_marked)
         a->mark = (hf__mark){.result = a->mark.result};
     int status = hf__job_past_is_searched(job) ? hf__job_past_take(job, &a->mark, a->request.status != HF_OK, &a->err)

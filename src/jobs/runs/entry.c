@@ -76,8 +76,8 @@ bool hf__job_entry_on_attempt(hf__held_grant *held, const hf_request *attempt)
 
     if (attempt->status != HF_OK || attempt->verdict.answer != HF_GRANTED)
         return false;
-    if (held->once->follower != NULL && attempt->tries > 0)
-        set_number(held->once->follower, held->optional, attempt->tries);
+    if (held->once->follower != NULL && attempt->attempt.tries > 0)
+        set_number(held->once->follower, held->optional, attempt->attempt.tries);
     if (run == NULL)
         return false;
     held->once->terms.counted = true; /* so the release writes the note */

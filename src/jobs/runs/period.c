@@ -97,7 +97,7 @@ bool hf__job_acquire_confirmed(hf__job_acquire *job, hf__held_grant *grant, cons
         .again_ms = verdict->again_ms,
     };
 
-    grant->claim.mark = job->claim.mark; /* after a break, the store may have granted the claim anew */
+    grant->claim.cookie = job->claim.cookie; /* after a break, the store may have granted the claim anew */
     if (request->status != HF_OK) {
         if (request->not_after_us > grant->not_after_us)
             grant->not_after_us = request->not_after_us;

@@ -129,7 +129,7 @@ hf__held_grant *hf__job_record_on_reply(hf__held_grant *record, hf_request *requ
             hf__pending_release_add_attempt(record, now_us);
             return NULL;
         }
-        if (hf__job_entry_on_attempt(record, request) || request->released) {
+        if (hf__job_entry_on_attempt(record, request) || request->attempt.released) {
             hf__held_grant_unref(record);
             return NULL;
         }

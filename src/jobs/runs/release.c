@@ -79,7 +79,7 @@ bool hf__job_on_released(hf__release *release, hf_request *request)
 {
     if (release->record != NULL)
         on_record_reply(release, request);
-    else if (request != NULL && request->complete && release->status == HF_OK)
+    else if (request != NULL && request->release.complete && release->status == HF_OK)
         release->record = hf__job_record_begin(hf__job_record_of_success(release->lock, release->took_ms), request,
                                                request->deadline_us, time_is_short(release));
     if (release->record == NULL)

@@ -16,9 +16,9 @@
 /* The first reply counts, because a later one may have the time at which the claim came. */
 void hf__job_skew_note(hf__job_acquire *job, const hf_request *attempt, int64_t now_us)
 {
-    if (attempt->status == HF_OK && attempt->clock_ms > 0 && !job->knows_store_clock) {
+    if (attempt->status == HF_OK && attempt->attempt.clock_ms > 0 && !job->knows_store_clock) {
         job->knows_store_clock = true;
-        job->store_boot_ms = attempt->clock_ms - now_us / HF_US_PER_MS;
+        job->store_boot_ms = attempt->attempt.clock_ms - now_us / HF_US_PER_MS;
     }
 }
 

@@ -181,7 +181,7 @@ static void etcd_drive(hf_store *base, hf_request *request)
 {
     etcd_store *store = (etcd_store *)base;
 
-    if (request->driven && request->verb == HF_VERB_ATTEMPT && request->place_until_us != 0)
+    if (request->driven && request->verb == HF_VERB_ATTEMPT && request->attempt.place_until_us != 0)
         drive_waiter(store, request);
     else
         hf__executor_drive(&store->executor, request);
@@ -219,7 +219,7 @@ static int64_t etcd_clock_us(hf_store *base)
 
 #define CAPS                                                                                                           \
     (HF_CAP_FIFO | HF_CAP_FENCE | HF_CAP_KEEP | HF_CAP_SEMAPHORE | HF_CAP_RW | HF_CAP_FAIR | HF_CAP_ONCE |             \
-     HF_CAP_DETACH | HF_CAP_TRIES | HF_CAP_FORGET | HF_CAP_PREFIX)
+     HF_CAP_DETACH | HF_CAP_PREFIX)
 
 #define OPS(name)                                                                                                      \
     {.abi = HF_STORE_ABI,                                                                                              \

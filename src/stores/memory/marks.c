@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/error.h"
+#include "base/request.h"
 #include "base/time/clock.h"
 #include "stores/shared/note.h"
 
@@ -61,7 +62,7 @@ static mark_row *row_new(const hf_request *request, const hf_holder *holder, int
     row->mark.info = (hf_mark){
         .name = row->bytes,
         .name_len = claim->name_len,
-        .done = request->complete,
+        .done = hf__request_completes(request),
         .tries = tries,
         .fence = claim->fence,
         .result_len = result_len,
@@ -112,7 +113,7 @@ bool hf__mark_table_end_try(mark_table *marks, hf_request *release, const hf_hol
     hf__replace_note(&row->mark.info.holder, release);
     if (tries == 0)
         hf__mark_table_remove(marks, row);
-    else if (release->try_end == HF_TRY_FAILED)
+    else if (release->release.try_end == HF_TRY_FAILED)
         hf__heap_set(&marks->by_expiry, &row->expiry, hf__after_ms(now_us, hf__mark_lifetime_ms(release)));
     else
         row->mark.claim = (hf_id){{0}};

@@ -162,7 +162,7 @@ const hf_store_ops hf__memory_ops = {
     .scheme = "memory",
     .size = sizeof(memory_store),
     .caps = HF_CAP_LATE | HF_CAP_FIFO | HF_CAP_FENCE | HF_CAP_KEEP | HF_CAP_SEMAPHORE | HF_CAP_RW | HF_CAP_FAIR |
-            HF_CAP_SAME_CLOCK | HF_CAP_ONCE | HF_CAP_DETACH | HF_CAP_TRIES | HF_CAP_FORGET,
+            HF_CAP_SAME_CLOCK | HF_CAP_ONCE | HF_CAP_DETACH,
     .open = memory_open,
     .close = memory_close,
     .begin = memory_begin,

@@ -166,7 +166,7 @@ static void attempt_in(lock_table *table, lock_queue *queue, struct memory_store
             remove_claim(table, queue, row);
         return;
     }
-    if (row == NULL && request->place_until_us > now_us) {
+    if (row == NULL && request->attempt.place_until_us > now_us) {
         request->status = hf__fail(&request->err, HF_CANCELLED, "the claim was broken while it waited");
         return;
     }
@@ -174,7 +174,7 @@ static void attempt_in(lock_table *table, lock_queue *queue, struct memory_store
         hf__answer_conflict(request, queue->rows->demand);
         return;
     }
-    if (row == NULL && !request->queue && place_of(queue, NULL, demand) > 0) {
+    if (row == NULL && !request->attempt.queue && place_of(queue, NULL, demand) > 0) {
         describe_refusal(queue, NULL, &request->verdict, now_us);
         return;
     }
@@ -184,10 +184,10 @@ static void attempt_in(lock_table *table, lock_queue *queue, struct memory_store
         request->status = hf__fail(&request->err, HF_EEXHAUSTED, "out of memory for a claim");
         return;
     }
-    claim->mark = row->ticket;
+    claim->cookie = row->ticket;
     extend(row, claim->lease_ms, now_us);
     fill_verdict(queue, row, request, now_us);
-    request->tries = hf__mark_tries_with(mark, claim);
+    request->attempt.tries = hf__mark_tries_with(mark, claim);
     if (request->verdict.answer == HF_GRANTED && hf__mark_must_count(mark, claim))
         hf__mark_table_write(&table->marks, request, &row->holder, now_us);
 }
@@ -200,8 +200,8 @@ void hf__lock_table_attempt(lock_table *table, struct memory_store *store, hf_re
     request->status = hf__claim_check_weight(claim, &request->err);
     if (request->status != HF_OK)
         return;
-    request->late = now_us > request->not_after_us;
-    if (request->late || has_tombstone(table, &claim->id, now_us)) {
+    request->attempt.late = now_us > request->not_after_us;
+    if (request->attempt.late || has_tombstone(table, &claim->id, now_us)) {
         request->status = hf__fail(&request->err, HF_EUNREACHABLE, "the attempt came too late");
         return;
     }
@@ -218,12 +218,12 @@ void hf__lock_table_attempt(lock_table *table, struct memory_store *store, hf_re
 
 static void release_row(lock_table *table, lock_queue *queue, claim_row *row, const hf_request *request, int64_t now_us)
 {
-    if (request->keep_ms > 0 && row->granted) {
-        row->expires_us = hf__after_ms(now_us, request->keep_ms);
+    if (request->release.keep_ms > 0 && row->granted) {
+        row->expires_us = hf__after_ms(now_us, request->release.keep_ms);
         row->store = NULL;
         row->detached = false;
         hf__lock_table_notify_first_waiter(table, queue);
-    } else if (request->to_shared) {
+    } else if (request->release.to_shared) {
         row->mode = HF_MODE_SHARED;
         row->demand.weight = 1;
         hf__lock_table_grant_waiters(table, queue);
@@ -238,7 +238,7 @@ static bool record_outcome(lock_table *table, hf_request *request, int64_t now_u
     const claim_row *row = hf__lock_table_find(table, request->claim);
     const hf_holder *holder = is_live(row, now_us) && row->granted ? &row->holder : NULL;
 
-    if (!request->complete)
+    if (!request->release.complete)
         return hf__mark_table_end_try(&table->marks, request, holder, now_us);
     if (holder != NULL && !hf__mark_table_write(&table->marks, request, holder, now_us))
         return false;
@@ -252,17 +252,18 @@ void hf__lock_table_release(lock_table *table, hf_request *request, int64_t now_
     lock_queue *queue = hf__lock_table_queue_find(table, request->claim->name, request->claim->name_len);
     claim_row  *row;
 
-    if (request->unanswered && !add_tombstone(table, request)) {
+    if (request->release.unanswered && !add_tombstone(table, request)) {
         request->status = hf__fail(&request->err, HF_EEXHAUSTED, "out of memory for a tombstone");
         return;
     }
-    if ((request->complete || request->try_end != HF_TRY_NONE) && !record_outcome(table, request, now_us))
+    if ((request->release.complete || request->release.try_end != HF_TRY_NONE) &&
+        !record_outcome(table, request, now_us))
         return;
     if (queue == NULL)
         return;
     hf__lock_table_remove_expired(table, queue, now_us);
     row = hf__lock_table_row_find(queue, &request->claim->id);
-    if (!request->complete)
+    if (!request->release.complete)
         request->verdict.found = row != NULL;
     if (row != NULL)
         release_row(table, queue, row, request, now_us);
@@ -283,8 +284,8 @@ static int renew_one(lock_table *table, const hf_renewal *renewal, int64_t now_u
 
 void hf__lock_table_renew(lock_table *table, hf_request *request, int64_t now_us)
 {
-    for (size_t i = 0; i < request->count; i++)
-        request->renewals[i].answer = renew_one(table, &request->renewals[i], now_us);
+    for (size_t i = 0; i < request->renew.count; i++)
+        request->renew.renewals[i].answer = renew_one(table, &request->renew.renewals[i], now_us);
 }
 
 void hf__lock_table_attach(lock_table *table, hf_request *request, int64_t now_us)
@@ -325,17 +326,18 @@ void hf__lock_table_break(lock_table *table, hf_request *request, int64_t now_us
     claim_row  *row, *next;
     hf_id       id;
 
-    if (request->claim_hex != NULL && !hf__id_parse(&id, request->claim_hex)) {
+    if (request->breaking.claim_hex != NULL && !hf__id_parse(&id, request->breaking.claim_hex)) {
         request->status = hf__fail(&request->err, HF_EINVALID, "invalid claim id");
         return;
     }
     if (queue == NULL)
         return;
     hf__lock_table_remove_expired(table, queue, now_us);
-    if (request->forgets)
+    if (request->breaking.forgets)
         forget(table, request, hf__lock_table_row_find(queue, &id));
     DL_FOREACH_SAFE (queue->rows, row, next) {
-        if (request->forgets || (request->claim_hex != NULL ? !hf__id_equal(&row->id, &id) : !row->granted))
+        if (request->breaking.forgets ||
+            (request->breaking.claim_hex != NULL ? !hf__id_equal(&row->id, &id) : !row->granted))
             continue;
         hf__lock_table_notify_row(table, row); /* the claim's owner is notified too */
         hf__lock_table_row_remove(queue, row);

@@ -33,12 +33,12 @@ static void run_admin(hf_store *base, hf_request *request)
 static void begin_renewal(hf__redis *store, hf_request *request)
 {
     request->claim = NULL;
-    if (request->count == 0 || !hf__confirm_applies(store, request)) {
+    if (request->renew.count == 0 || !hf__confirm_applies(store, request)) {
         hf__redis_renew(store, request, NULL);
-    } else if (request->count > 1) {
+    } else if (request->renew.count > 1) {
         hf__redis_renew_confirmed(store, request);
     } else {
-        request->claim = request->renewals[0].claim;
+        request->claim = request->renew.renewals[0].claim;
         hf__redis_detach(store, request);
     }
 }
@@ -219,7 +219,7 @@ static void redis_close(hf_store *base)
 
 #define CAPS                                                                                                           \
     (HF_CAP_LATE | HF_CAP_FENCE | HF_CAP_KEEP | HF_CAP_SEMAPHORE | HF_CAP_RW | HF_CAP_FAIR | HF_CAP_ONCE |             \
-     HF_CAP_DETACH | HF_CAP_TRIES | HF_CAP_FORGET | HF_CAP_NONBLOCKING)
+     HF_CAP_DETACH | HF_CAP_NONBLOCKING)
 
 /* A cluster has no doze(): its waiters listen on several nodes, so the event loop reads the notifications. */
 #define CLUSTER_OPS(name)                                                                                              \

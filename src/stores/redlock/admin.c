@@ -99,10 +99,10 @@ static void ask_server(admin *a, hf__server *server, hf_request *one)
     *one = *a->request;
     one->driven = false;
     one->done = ignore_done;
-    one->each = on_entry;
-    one->finding = on_finding;
-    one->each_arg = a;
-    one->next_page = on_page;
+    if (one->verb == HF_VERB_CHECK)
+        one->check = (hf_check_part){.finding = on_finding, .arg = a};
+    else if (one->verb == HF_VERB_LIST)
+        one->list = (hf_list_part){.each = on_entry, .arg = a, .prefix = one->list.prefix, .next_page = on_page};
     one->deadline_us = server_deadline_us(a, now_us);
     hf__server_on_sent(server, now_us);
     a->findings.label = server->label;

@@ -207,8 +207,8 @@ void hf__executor_begin(hf__executor *executor, hf_request *request)
 {
     request->verdict = (hf_verdict){.answer = HF_REFUSED};
     if (request->verb == HF_VERB_RENEW)
-        for (size_t i = 0; i < request->count; i++)
-            request->renewals[i].answer = HF_RENEWAL_UNKNOWN;
+        for (size_t i = 0; i < request->renew.count; i++)
+            request->renew.renewals[i].answer = HF_RENEWAL_UNKNOWN;
     if (!request->driven)
         hf__executor_submit(executor, request);
 }

@@ -11,7 +11,7 @@
 
 hf__findings hf__findings_of(const hf_request *check)
 {
-    return (hf__findings){.each = check->finding, .arg = check->each_arg};
+    return (hf__findings){.each = check->check.finding, .arg = check->check.arg};
 }
 
 void hf__report(hf__findings *findings, int severity, const char *topic, const char *format, ...)

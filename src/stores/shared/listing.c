@@ -119,13 +119,13 @@ static void report_items(hf__listing *listing, const hf_request *request)
 
     for (hf__listed *item = listing->items; item != NULL && !listing->stopped; item = item->next) {
         if (item->is_mark) {
-            listing->stopped = !request->each_mark(&item->mark, request->each_arg);
+            listing->stopped = !request->list.each_mark(&item->mark, request->list.arg);
             continue;
         }
         if (begins_name(listing, item))
             waiters = 0;
         item->entry.place = item->entry.held ? 0 : ++waiters;
-        listing->stopped = !request->each(&item->entry, request->each_arg);
+        listing->stopped = !request->list.each(&item->entry, request->list.arg);
     }
 }
 
@@ -143,15 +143,15 @@ int hf__listing_deliver(hf__listing *listing, hf_request *request, int status)
 
 bool hf__listing_wants(const hf_request *request, const char *name, size_t len)
 {
-    return hf__name_has_prefix(name, len, request->prefix);
+    return hf__name_has_prefix(name, len, request->list.prefix);
 }
 
 bool hf__listing_next_page(hf__listing *listing, hf_request *request, size_t examined)
 {
     int64_t deadline_us = request->deadline_us;
 
-    if (!listing->stopped && request->next_page != NULL)
-        deadline_us = request->next_page(request->each_arg, (int64_t)examined);
+    if (!listing->stopped && request->list.next_page != NULL)
+        deadline_us = request->list.next_page(request->list.arg, (int64_t)examined);
     if (deadline_us == 0)
         listing->stopped = true;
     else

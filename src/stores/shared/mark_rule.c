@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/id.h"
+#include "base/request.h"
 
 bool hf__mark_written_by(const hf__stored_mark *mark, const hf_claim *claim)
 {
@@ -35,7 +36,7 @@ void hf__answer_marked(hf_request *attempt, const hf__stored_mark *mark)
 
     info.name = attempt->claim->name;
     info.name_len = attempt->claim->name_len;
-    attempt->marked(attempt, &info, mark->digest, mark->result);
+    attempt->attempt.marked(attempt, &info, mark->digest, mark->result);
     attempt->verdict = (hf_verdict){.answer = HF_MARKED, .holder = info.holder};
 }
 
@@ -64,12 +65,13 @@ size_t hf__mark_bound(const hf_claim *claim)
 
 const void *hf__mark_result(const hf_request *request)
 {
-    return request->complete && request->result_len > 0 ? request->result : hf__mark_padding();
+    return hf__request_completes(request) && request->release.result_len > 0 ? request->release.result
+                                                                             : hf__mark_padding();
 }
 
 size_t hf__mark_result_len(const hf_request *request)
 {
-    return request->complete ? request->result_len : hf__mark_bound(request->claim);
+    return hf__request_completes(request) ? request->release.result_len : hf__mark_bound(request->claim);
 }
 
 bool hf__mark_done_by(const hf__stored_mark *mark, const hf_claim *claim)
@@ -79,7 +81,7 @@ bool hf__mark_done_by(const hf__stored_mark *mark, const hf_claim *claim)
 
 int64_t hf__mark_tries_after(const hf__stored_mark *mark, const hf_request *release, bool holds)
 {
-    bool failed = release->try_end == HF_TRY_FAILED;
+    bool failed = release->release.try_end == HF_TRY_FAILED;
 
     if (mark == NULL) /* the try was not counted, or has outlasted its mark */
         return failed && holds ? 1 : HF__MARK_UNCHANGED;

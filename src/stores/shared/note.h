@@ -7,6 +7,8 @@
 
 #include <holdfast/store.h>
 
+#include "base/request.h"
+
 /* The claim's own, or else its client's. Never NULL. */
 static inline const char *hf__claim_note(const hf_claim *claim, const hf_store_env *env)
 {
@@ -18,8 +20,8 @@ static inline const char *hf__claim_note(const hf_claim *claim, const hf_store_e
 /* For the holder of a mark, if the release has a note of its own. */
 static inline void hf__replace_note(hf_holder *holder, const hf_request *request)
 {
-    if (request->note != NULL)
-        snprintf(holder->note, sizeof holder->note, "%s", request->note);
+    if (hf__request_note(request) != NULL)
+        snprintf(holder->note, sizeof holder->note, "%s", hf__request_note(request));
 }
 
 #endif

@@ -83,9 +83,9 @@ static hf__zk_step *start_of(const hf_request *request)
     case HF_VERB_ATTEMPT:
         return request->claim->kind == HF_KIND_SEMAPHORE ? hf__zk_semaphore_start : hf__zk_mutex_start;
     case HF_VERB_RELEASE:
-        if (request->complete)
+        if (request->release.complete)
             return hf__zk_complete_start;
-        return request->try_end != HF_TRY_NONE ? hf__zk_end_try_start : hf__zk_release_start;
+        return request->release.try_end != HF_TRY_NONE ? hf__zk_end_try_start : hf__zk_release_start;
     case HF_VERB_RENEW:
         return hf__zk_renew_start;
     case HF_VERB_LIST:
@@ -239,7 +239,7 @@ const hf_store_ops hf__zookeeper_ops = {
     .scheme = "zookeeper",
     .size = sizeof(hf__zk),
     .caps = HF_CAP_FIFO | HF_CAP_FENCE | HF_CAP_KEEP | HF_CAP_LINGER | HF_CAP_SEMAPHORE | HF_CAP_RW | HF_CAP_FAIR |
-            HF_CAP_ONCE | HF_CAP_TRIES | HF_CAP_FORGET,
+            HF_CAP_ONCE,
     .open = zookeeper_open,
     .close = zookeeper_close_store,
     .begin = zookeeper_begin,

@@ -62,7 +62,7 @@ timeline_mutant(deadline-counted-from-the-answer deadline core/grants/held_grant
                 OLD "hf__held_grant_deadline(held, lease_ms, sent_us)"
                 NEW "hf__held_grant_deadline(held, lease_ms, now_us)")
 timeline_mutant(release-without-a-tombstone orphan stores/memory/operations.c
-                OLD "request->unanswered && !add_tombstone(table, request)"
+                OLD "request->release.unanswered && !add_tombstone(table, request)"
                 NEW "false && !add_tombstone(table, request)")
 timeline_mutant(failed-attempt-is-forgotten orphan core/machines/claim_steps.c
                 OLD "    if (!a->needs_undo)" NEW "    if (true)")

@@ -74,7 +74,7 @@ static void message_free(message *m)
     free(m->claims);
     free(m->result);
     if (m->copy.verb == HF_VERB_RENEW)
-        free(m->copy.renewals);
+        free(m->copy.renew.renewals);
     free(m);
 }
 
@@ -112,20 +112,22 @@ static void copy_request(message *m, hf_request *request)
 
     m->copy = *request;
     m->copy.owner = m;
-    m->copy.marked = copy_mark;
-    if (request->complete)
-        m->copy.result = m->result = copy_bytes(request->result, request->result_len);
+    if (request->verb == HF_VERB_ATTEMPT)
+        m->copy.attempt.marked = copy_mark;
+    if (request->verb == HF_VERB_RELEASE && request->release.complete)
+        m->copy.release.result = m->result = copy_bytes(request->release.result, request->release.result_len);
     m->original = request;
-    m->count = renew ? request->count : request->claim != NULL ? 1 : 0;
+    m->count = renew ? request->renew.count : request->claim != NULL ? 1 : 0;
     m->claims = calloc(m->count + 1, sizeof *m->claims);
     m->names = calloc(m->count + 1, sizeof *m->names);
     m->notes = calloc(m->count + 1, sizeof *m->notes);
     if (renew)
-        m->copy.renewals = calloc(m->count + 1, sizeof *m->copy.renewals);
+        m->copy.renew.renewals = calloc(m->count + 1, sizeof *m->copy.renew.renewals);
     for (size_t i = 0; i < m->count; i++) {
-        copy_claim(m, i, renew ? request->renewals[i].claim : request->claim);
+        copy_claim(m, i, renew ? request->renew.renewals[i].claim : request->claim);
         if (renew)
-            m->copy.renewals[i] = (hf_renewal){.claim = &m->claims[i], .lease_ms = request->renewals[i].lease_ms};
+            m->copy.renew.renewals[i] =
+                (hf_renewal){.claim = &m->claims[i], .lease_ms = request->renew.renewals[i].lease_ms};
     }
     if (!renew && m->count > 0)
         m->copy.claim = &m->claims[0];
@@ -157,19 +159,19 @@ static void log_executed(const message *m)
 
     if (r->verb == HF_VERB_ATTEMPT)
         sim_log(letter, "  store: attempt %s: %s", r->claim->name, attempt_text(r, text, sizeof text));
-    else if (r->complete)
+    else if (r->release.complete)
         sim_log(letter, "  store: complete %s: %s", r->claim->name, r->verdict.found ? "done" : "nothing");
     else if (r->verb == HF_VERB_RELEASE)
-        sim_log(letter, "  store: release %s%s%s: %s", r->claim->name, r->to_shared ? " to shared" : "",
-                r->keep_ms > 0 ? " keep" : "",
+        sim_log(letter, "  store: release %s%s%s: %s", r->claim->name, r->release.to_shared ? " to shared" : "",
+                r->release.keep_ms > 0 ? " keep" : "",
                 r->status != HF_OK ? "failed"
                 : r->verdict.found ? "removed"
                                    : "nothing");
     if (r->verb != HF_VERB_RENEW)
         return;
-    for (size_t i = 0; i < r->count; i++)
-        answers[r->renewals[i].answer]++;
-    sim_log(letter, "  store: renew %zu: renewed=%d held=%d gone=%d", r->count, answers[HF_RENEWAL_RENEWED],
+    for (size_t i = 0; i < r->renew.count; i++)
+        answers[r->renew.renewals[i].answer]++;
+    sim_log(letter, "  store: renew %zu: renewed=%d held=%d gone=%d", r->renew.count, answers[HF_RENEWAL_RENEWED],
             answers[HF_RENEWAL_HELD], answers[HF_RENEWAL_GONE]);
 }
 
@@ -199,11 +201,11 @@ static void complete(message *m, bool answered)
         original->verdict = m->copy.verdict;
         original->err = m->copy.err;
         if (m->copy.verdict.answer == HF_MARKED)
-            original->marked(original, &m->mark, m->digest, m->result);
+            original->attempt.marked(original, &m->mark, m->digest, m->result);
         for (size_t i = 0; m->copy.verb == HF_VERB_RENEW && i < m->count; i++)
-            original->renewals[i].answer = m->copy.renewals[i].answer;
+            original->renew.renewals[i].answer = m->copy.renew.renewals[i].answer;
         if (original->claim != NULL)
-            original->claim->mark = m->claims[0].mark;
+            original->claim->cookie = m->claims[0].cookie;
     } else {
         original->status = hf__fail(&original->err, HF_EUNREACHABLE, "no answer in time");
     }
@@ -503,7 +505,7 @@ void net_end(void)
 
 int sim_list(hf_entry_fn *each, void *arg)
 {
-    hf_request request = {.verb = HF_VERB_LIST, .each = each, .each_arg = arg, .done = inner_done};
+    hf_request request = {.verb = HF_VERB_LIST, .list.each = each, .list.arg = arg, .done = inner_done};
 
     hf__memory_ops.begin(net.observer, &request);
     return request.status;

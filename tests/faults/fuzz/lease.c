@@ -17,7 +17,7 @@ static void attempt(hf__record *record)
 {
     static const hf_store_env env = {.host = "host", .program = "program", .note = ""};
     hf_claim   claim = {.id = {{1}}, .name = "n", .name_len = 1, .kind = HF_KIND_MUTEX, .mode = HF_MODE_EXCLUSIVE};
-    hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = &claim, .queue = true};
+    hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = &claim, .attempt.queue = true};
     hf__change change = {.env = &env, .request = &request, .at = moment};
 
     claim.lease_ms = 30000;

@@ -390,7 +390,7 @@ static void check_verdict(const hf_request *request)
     if (verdict->answer == HF_GRANTED)
         NEED(verdict->fence >= 0);
     if (verdict->answer == HF_REFUSED && request->verb == HF_VERB_ATTEMPT)
-        NEED(verdict->again_ms > 0 && (verdict->place == 0 || request->queue || request->claim->mark != 0));
+        NEED(verdict->again_ms > 0 && (verdict->place == 0 || request->attempt.queue || request->claim->cookie != 0));
     if (verdict->answer == HF_CONFLICTED)
         NEED(request->err.text[0] != '\0');
 }
@@ -405,8 +405,9 @@ static void check_result(const hf_request *request)
         NEED(request->err.status == request->status && request->err.text[0] != '\0');
     else
         check_verdict(request);
-    for (size_t i = 0; i < request->count; i++)
-        NEED(request->renewals[i].answer >= HF_RENEWAL_UNKNOWN && request->renewals[i].answer <= HF_RENEWAL_GONE);
+    for (size_t i = 0; i < request->renew.count; i++)
+        NEED(request->renew.renewals[i].answer >= HF_RENEWAL_UNKNOWN &&
+             request->renew.renewals[i].answer <= HF_RENEWAL_GONE);
 }
 
 static bool take_entry(const hf_entry *entry, void *arg)
@@ -454,32 +455,31 @@ static void make_request(hf_request *request, hf_renewal renewals[2])
     *request = (hf_request){.verb = verbs[how % (sizeof verbs / sizeof verbs[0])],
                             .deadline_us = now_us + INT64_C(2000000),
                             .claim = &claims[which % CLAIMS],
-                            .queue = how & 8,
-                            .unanswered = how & 16,
-                            .to_shared = which % CLAIMS == 2 && how & 32,
-                            .keep_ms = how & 64 ? 1000 : 0,
                             .not_after_us = how & 128 ? now_us : 0,
                             .name = which & 4 ? NULL : NAME,
-                            .claim_hex = which & 8 ? "01000000000000000000000000000000" : NULL,
-                            .each = take_entry,
                             .driven = true,
                             .done = done};
     request->name_len = request->name != NULL ? strlen(request->name) : 0;
     if (request->verb == HF_VERB_BREAK && request->name == NULL)
-        *request = (hf_request){.verb = HF_VERB_LIST,
-                                .deadline_us = request->deadline_us,
-                                .each = take_entry,
-                                .driven = true,
-                                .done = done};
+        request->verb = HF_VERB_LIST;
+    if (request->verb == HF_VERB_ATTEMPT)
+        request->attempt.queue = how & 8;
+    if (request->verb == HF_VERB_RELEASE)
+        request->release = (hf_release_part){
+            .unanswered = how & 16, .to_shared = which % CLAIMS == 2 && how & 32, .keep_ms = how & 64 ? 1000 : 0};
+    if (request->verb == HF_VERB_BREAK)
+        request->breaking.claim_hex = which & 8 ? "01000000000000000000000000000000" : NULL;
+    if (request->verb == HF_VERB_LIST)
+        request->list.each = take_entry;
     if (request->verb != HF_VERB_RENEW)
         return;
     renewals[0] = (hf_renewal){.claim = &claims[which % CLAIMS], .lease_ms = how & 8 ? 0 : 30000};
     renewals[1] = (hf_renewal){.claim = &claims[(which + 1) % CLAIMS], .lease_ms = how & 16 ? 0 : 30000};
-    request->renewals = renewals;
-    request->count = 2;
+    request->renew.renewals = renewals;
+    request->renew.count = 2;
 }
 
-/* ---- The engine of stores/database ------------------------------------------------------------------------------- */
+/* ---- The engine of stores/sql/server ----------------------------------------------------------------------------- */
 
 static void fuzz_database_engine(uint8_t choice)
 {

@@ -59,7 +59,7 @@ static void list_of_all_names(suite_state *s)
 {
     order      o = {.wanted = {"list:A", "list:a", "list:b"}};
     hf_claim   claims[3];
-    hf_request request = {.verb = HF_VERB_LIST, .each = check_order, .each_arg = &o};
+    hf_request request = {.verb = HF_VERB_LIST, .list.each = check_order, .list.arg = &o};
 
     for (int i = 2; i >= 0; i--) {
         claims[i] = claim_first(&kind_mutex, o.wanted[i]);
@@ -86,7 +86,7 @@ static void callback_stops_list(suite_state *s)
     hf_claim    one = claim_first(&kind_mutex, name), two = claim_second(&kind_mutex, name);
     int         calls = 0;
     hf_request  request = {
-        .verb = HF_VERB_LIST, .name = name, .name_len = strlen(name), .each = stop_at_once, .each_arg = &calls};
+        .verb = HF_VERB_LIST, .name = name, .name_len = strlen(name), .list.each = stop_at_once, .list.arg = &calls};
 
     must_grant(s->a, &one);
     must_wait(s->a, &two);
@@ -142,11 +142,11 @@ static void break_of_a_waiter(suite_state *s)
 {
     const char *name = fresh_name();
     hf_claim    one = claim_first(s->kind, name), two = claim_second(s->kind, name);
-    hf_request  again = {.verb = HF_VERB_ATTEMPT, .claim = &two, .queue = true};
+    hf_request  again = {.verb = HF_VERB_ATTEMPT, .claim = &two, .attempt.queue = true};
     listing     l;
 
     must_grant(s->a, &one);
-    again.place_until_us = hf__after_ms(hf__now_us(), two.lease_ms);
+    again.attempt.place_until_us = hf__after_ms(hf__now_us(), two.lease_ms);
     must_wait(s->b, &two);
     list_name(s->a, name, strlen(name), &l);
     if (!has_queue_entries(s) && l.count == 1) { /* an unlisted waiter has no id to break, and still gets its turn */
@@ -163,7 +163,7 @@ static void break_of_a_waiter(suite_state *s)
 
 static void break_rejects_invalid_id(suite_state *s)
 {
-    hf_request request = {.verb = HF_VERB_BREAK, .name = "name", .name_len = 4, .claim_hex = "'; DROP TABLE"};
+    hf_request request = {.verb = HF_VERB_BREAK, .name = "name", .name_len = 4, .breaking.claim_hex = "'; DROP TABLE"};
 
     party_request(s->a, &request);
     assert_int_equal(request.status, HF_EINVALID);
@@ -181,7 +181,7 @@ static bool check_finding(const hf_finding *finding, void *arg)
 static void check_reports_findings(suite_state *s)
 {
     int        count = 0;
-    hf_request request = {.verb = HF_VERB_CHECK, .finding = check_finding, .each_arg = &count};
+    hf_request request = {.verb = HF_VERB_CHECK, .check.finding = check_finding, .check.arg = &count};
 
     party_request(s->a, &request);
     assert_int_equal(request.status, HF_OK);

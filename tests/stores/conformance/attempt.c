@@ -38,7 +38,7 @@ static bool repeats_keep_the_fence(suite_state *s)
 
     assert_int_equal(v.answer, HF_GRANTED);
     bool is_stable = must_find_grant(s, &one, &v);
-    one.mark = 0; /* as after a lost reply */
+    one.cookie = 0; /* as after a lost reply */
     is_stable &= must_find_grant(s, &one, &v);
     assert_holds(s->b, one.name, 1, 0);
     return is_stable;
@@ -59,7 +59,7 @@ static void repeat_finds_the_queue_entry(suite_state *s)
 
     must_grant(s->a, &one);
     must_wait(s->b, &two);
-    two.mark = 0;
+    two.cookie = 0;
     if (!has_queue_entries(s)) {
         must_wait(s->b, &two);
         return;
@@ -217,8 +217,9 @@ static void unrenewed_waiter_leaves_the_queue(suite_state *s)
 static void past_deadline_completes_at_once(suite_state *s)
 {
     hf_claim   one = claim_first(&kind_mutex, fresh_name());
-    hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = &one, .queue = true, .deadline_us = hf__now_us() - 1};
-    int64_t    begun_us = hf__now_us();
+    hf_request request = {
+        .verb = HF_VERB_ATTEMPT, .claim = &one, .attempt.queue = true, .deadline_us = hf__now_us() - 1};
+    int64_t begun_us = hf__now_us();
 
     party_request(s->a, &request); /* must complete, with either outcome */
     assert_true(hf__now_us() - begun_us < 3 * HF_US_PER_S);

@@ -85,7 +85,7 @@ static void limit_is_never_passed(suite_state *s)
 static void more_than_the_limit(suite_state *s)
 {
     hf_claim   one = claim_counted(fresh_name(), 3, 4);
-    hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = &one, .queue = true};
+    hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = &one, .attempt.queue = true};
 
     party_request(s->a, &request);
     if (request.status == HF_OK)
@@ -98,7 +98,7 @@ static void more_than_the_limit(suite_state *s)
 
 static void check_conflict(suite_state *s, hf_claim *holder, hf_claim *other, const char *word)
 {
-    hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = other, .queue = true};
+    hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = other, .attempt.queue = true};
 
     must_grant(s->a, holder);
     party_request(s->b, &request);

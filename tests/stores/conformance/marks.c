@@ -51,7 +51,7 @@ static hf_claim claim_once(const char *name, const hf_once_terms *terms)
 
 static int answer(party *p, hf_claim *claim)
 {
-    hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = claim, .queue = true, .marked = on_marked};
+    hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = claim, .attempt.queue = true, .attempt.marked = on_marked};
 
     seen.count = 0;
     must_succeed(p, &request);
@@ -72,8 +72,11 @@ static hf_claim expect(int expected, party *p, const char *name, const hf_once_t
 
 static bool complete(party *p, hf_claim *claim, const void *result, size_t len)
 {
-    hf_request request = {
-        .verb = HF_VERB_RELEASE, .claim = claim, .complete = true, .result = result, .result_len = len};
+    hf_request request = {.verb = HF_VERB_RELEASE,
+                          .claim = claim,
+                          .release.complete = true,
+                          .release.result = result,
+                          .release.result_len = len};
 
     must_succeed(p, &request);
     return request.verdict.found;
@@ -88,7 +91,8 @@ static void fail_a_try(party *p, const char *name, const hf_once_terms *terms)
 
 static int count_marks(party *p, const char *name)
 {
-    hf_request request = {.verb = HF_VERB_LIST_MARKS, .name = name, .name_len = strlen(name), .each_mark = on_listed};
+    hf_request request = {
+        .verb = HF_VERB_LIST_MARKS, .name = name, .name_len = strlen(name), .list.each_mark = on_listed};
 
     seen.count = 0;
     must_succeed(p, &request);
@@ -151,8 +155,9 @@ static void a_waiter_that_missed_its_answer_gets_it_again(suite_state *s)
 
     assert_true(complete(s->a, &first, "", 0));
     for (int i = 0; i < 2; i++) {
-        hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = &waiter, .queue = true, .marked = on_marked};
-        request.place_until_us = ends_after(LONG_MS / 2);
+        hf_request request = {
+            .verb = HF_VERB_ATTEMPT, .claim = &waiter, .attempt.queue = true, .attempt.marked = on_marked};
+        request.attempt.place_until_us = ends_after(LONG_MS / 2);
         must_succeed(s->b, &request);
         assert_int_equal(request.verdict.answer, HF_MARKED);
     }
@@ -282,8 +287,11 @@ static void a_lost_grant_does_not_touch_its_successor(suite_state *s)
 static bool forget(party *p, const hf_claim *grant)
 {
     char       hex[HF_ID_HEX];
-    hf_request request = {
-        .verb = HF_VERB_BREAK, .name = grant->name, .name_len = grant->name_len, .claim_hex = hex, .forgets = true};
+    hf_request request = {.verb = HF_VERB_BREAK,
+                          .name = grant->name,
+                          .name_len = grant->name_len,
+                          .breaking.claim_hex = hex,
+                          .breaking.forgets = true};
 
     hf__id_hex(&grant->id, hex);
     must_succeed(p, &request);
@@ -323,7 +331,7 @@ static void a_break_of_one_claim_keeps_the_mark(suite_state *s)
 
 static bool end_try(party *p, hf_claim *claim, int try_end)
 {
-    hf_request request = {.verb = HF_VERB_RELEASE, .claim = claim, .try_end = try_end};
+    hf_request request = {.verb = HF_VERB_RELEASE, .claim = claim, .release.try_end = try_end};
 
     must_succeed(p, &request);
     return request.verdict.found;
@@ -479,18 +487,20 @@ static void a_try_has_a_number_a_bound_and_a_last_note(suite_state *s)
 {
     const hf_once_terms three = {.keep_ms = LONG_MS, .tries = 3, .counted = true};
     hf_claim            first = expect(HF_GRANTED, s->a, fresh_name(), &three), second = claim_once(first.name, &three);
-    hf_request          attempt = {.verb = HF_VERB_ATTEMPT, .claim = &second, .marked = on_marked};
+    hf_request          attempt = {.verb = HF_VERB_ATTEMPT, .claim = &second, .attempt.marked = on_marked};
 
     release(s->a, &first);
     must_succeed(s->b, &attempt);
-    assert_int_equal(attempt.tries, 2);
+    assert_int_equal(attempt.attempt.tries, 2);
     assert_int_equal(count_marks(s->a, first.name), 1);
     assert_int_equal(seen.mark.result_len, 3);
     release(s->b, &second);
-    must_succeed(s->b,
-                 &(hf_request){.verb = HF_VERB_RELEASE, .claim = &second, .try_end = HF_TRY_FAILED, .note = "own"});
-    must_succeed(s->a,
-                 &(hf_request){.verb = HF_VERB_RELEASE, .claim = &first, .try_end = HF_TRY_FAILED, .note = "late"});
+    must_succeed(
+        s->b, &(hf_request){
+                  .verb = HF_VERB_RELEASE, .claim = &second, .release.try_end = HF_TRY_FAILED, .release.note = "own"});
+    must_succeed(
+        s->a, &(hf_request){
+                  .verb = HF_VERB_RELEASE, .claim = &first, .release.try_end = HF_TRY_FAILED, .release.note = "late"});
     assert_int_equal(count_marks(s->a, first.name), 1);
     assert_string_equal(seen.mark.holder.note, "own");
     assert_int_equal(seen.mark.result_len, 3);
@@ -500,12 +510,13 @@ static void a_marked_waiter_does_not_stay(suite_state *s)
 {
     const char *name = fresh_name();
     hf_claim    holder = expect(HF_GRANTED, s->a, name, &plain), waiters[4];
-    hf_request  again = {.verb = HF_VERB_ATTEMPT, .claim = &waiters[3], .queue = true, .marked = on_marked};
+    hf_request  again = {
+        .verb = HF_VERB_ATTEMPT, .claim = &waiters[3], .attempt.queue = true, .attempt.marked = on_marked};
 
     for (int i = 0; i < 4; i++)
         waiters[i] = expect(HF_REFUSED, s->b, name, &plain);
     assert_true(complete(s->a, &holder, "", 0));
-    again.may_stay = true;
+    again.attempt.may_stay = true;
     must_succeed(s->b, &again);
     assert_int_equal(again.verdict.answer, HF_MARKED);
 }
@@ -517,12 +528,14 @@ static void a_momentary_grant_counts_and_leaves_the_name_free(suite_state *s)
     for (int tries = 1; tries <= 2; tries++) {
         hf_claim claim = claim_once(name, &request_x);
         for (int copy = 0; copy < 2; copy++) {
-            hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = &claim, .marked = on_marked, .momentary = true};
+            hf_request request = {
+                .verb = HF_VERB_ATTEMPT, .claim = &claim, .attempt.marked = on_marked, .attempt.momentary = true};
             must_succeed(s->a, &request);
             assert_int_equal(request.verdict.answer, HF_GRANTED);
-            assert_int_equal(request.tries, tries);
-            assert_true(request.clock_ms == 0 || llabs(request.clock_ms - hf__wall_us() / HF_US_PER_MS) < KEEP_MS);
-            assert_holds(s->b, name, !request.released, 0);
+            assert_int_equal(request.attempt.tries, tries);
+            assert_true(request.attempt.clock_ms == 0 ||
+                        llabs(request.attempt.clock_ms - hf__wall_us() / HF_US_PER_MS) < KEEP_MS);
+            assert_holds(s->b, name, !request.attempt.released, 0);
         }
         release(s->a, &claim);
     }
@@ -547,23 +560,23 @@ const suite_entry suite_marks[] = {
     {"17: a lost grant does not touch its successor", a_lost_grant_does_not_touch_its_successor, false, HF_CAP_ONCE},
     {"18: a break keeps the mark", a_break_keeps_the_mark, false, HF_CAP_ONCE},
     {"18: a break of one claim keeps the mark", a_break_of_one_claim_keeps_the_mark, false, HF_CAP_ONCE},
-    {"22: a later attempt counts the try", a_later_attempt_counts_the_try, false, HF_CAP_TRIES},
-    {"23: an unused try is taken back once", an_unused_try_is_taken_back_once, false, HF_CAP_TRIES},
-    {"23: a failed try is kept from its failure", a_failed_try_is_kept_from_its_failure, false, HF_CAP_TRIES},
+    {"22: a later attempt counts the try", a_later_attempt_counts_the_try, false, HF_CAP_ONCE},
+    {"23: an unused try is taken back once", an_unused_try_is_taken_back_once, false, HF_CAP_ONCE},
+    {"23: a failed try is kept from its failure", a_failed_try_is_kept_from_its_failure, false, HF_CAP_ONCE},
     {"23: a failed try that outlasted its mark counts", a_failed_try_that_outlasted_its_mark_counts, false,
-     HF_CAP_TRIES},
+     HF_CAP_ONCE},
     {"23: the end of a try spares the marks of others", the_end_of_a_try_spares_the_marks_of_others, false,
-     HF_CAP_TRIES},
+     HF_CAP_ONCE},
     {"29: a late release spares the next run", a_late_release_spares_the_next_run, false, HF_CAP_ONCE},
     {"30: a forget keeps its grant and may be repeated", a_forget_keeps_its_grant_and_may_be_repeated, false,
-     HF_CAP_FORGET},
-    {"30: the grant of a forget may get terms", a_forgets_grant_may_get_terms, false, HF_CAP_FORGET},
-    {"30: a late forget spares the next run", a_late_forget_spares_the_next_run, false, HF_CAP_FORGET},
+     HF_CAP_ONCE},
+    {"30: the grant of a forget may get terms", a_forgets_grant_may_get_terms, false, HF_CAP_ONCE},
+    {"30: a late forget spares the next run", a_late_forget_spares_the_next_run, false, HF_CAP_ONCE},
     {"32, 33: a try has a number, a bound and a last note", a_try_has_a_number_a_bound_and_a_last_note, false,
-     HF_CAP_TRIES},
+     HF_CAP_ONCE},
     {"15: a store without marks says why", a_store_without_marks_says_why, false, 0},
     {"34 a waiter that a mark refuses does not stay", a_marked_waiter_does_not_stay, false, HF_CAP_ONCE},
     {"37, 38: a momentary grant counts, and leaves the name free", a_momentary_grant_counts_and_leaves_the_name_free,
-     false, HF_CAP_TRIES},
+     false, HF_CAP_ONCE},
     {NULL, NULL, false, 0},
 };

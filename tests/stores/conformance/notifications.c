@@ -223,7 +223,7 @@ static void yielding_attempt_is_refused(suite_state *s)
 {
     hf_claim   one = claim_first(&kind_mutex, fresh_name()), two = claim_second(&kind_mutex, one.name),
                next = claim_new_id(one);
-    hf_request yielding = {.verb = HF_VERB_ATTEMPT, .claim = &next, .queue = true, .yield = true};
+    hf_request yielding = {.verb = HF_VERB_ATTEMPT, .claim = &next, .attempt.queue = true, .attempt.yield = true};
 
     must_grant(s->a, &one);
     if (!has_queue_entries(s)) {

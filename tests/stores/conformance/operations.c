@@ -35,7 +35,7 @@ const char *fresh_name(void)
 hf_claim claim_new_id(hf_claim claim)
 {
     assert_true(hf__id_random(&claim.id));
-    claim.mark = 0;
+    claim.cookie = 0;
     return claim;
 }
 
@@ -80,7 +80,7 @@ void must_succeed(party *p, hf_request *request)
 
 hf_verdict attempt(party *p, hf_claim *claim, bool queue)
 {
-    hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = claim, .queue = queue};
+    hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = claim, .attempt.queue = queue};
 
     must_succeed(p, &request);
     return request.verdict;
@@ -88,7 +88,8 @@ hf_verdict attempt(party *p, hf_claim *claim, bool queue)
 
 static hf_verdict release_with(party *p, hf_claim *claim, int64_t keep_ms, bool to_shared)
 {
-    hf_request request = {.verb = HF_VERB_RELEASE, .claim = claim, .keep_ms = keep_ms, .to_shared = to_shared};
+    hf_request request = {
+        .verb = HF_VERB_RELEASE, .claim = claim, .release.keep_ms = keep_ms, .release.to_shared = to_shared};
 
     must_succeed(p, &request);
     return request.verdict;
@@ -112,7 +113,7 @@ hf_verdict release_shared(party *p, hf_claim *claim)
 int renew(party *p, hf_claim *claim, int64_t lease_ms)
 {
     hf_renewal renewal = {.claim = claim, .lease_ms = lease_ms, .answer = 77};
-    hf_request request = {.verb = HF_VERB_RENEW, .renewals = &renewal, .count = 1};
+    hf_request request = {.verb = HF_VERB_RENEW, .renew.renewals = &renewal, .renew.count = 1};
 
     must_succeed(p, &request);
     return renewal.answer;
@@ -120,7 +121,8 @@ int renew(party *p, hf_claim *claim, int64_t lease_ms)
 
 int64_t break_claims(party *p, const char *name, const char *claim_hex)
 {
-    hf_request request = {.verb = HF_VERB_BREAK, .name = name, .name_len = strlen(name), .claim_hex = claim_hex};
+    hf_request request = {
+        .verb = HF_VERB_BREAK, .name = name, .name_len = strlen(name), .breaking.claim_hex = claim_hex};
 
     must_succeed(p, &request);
     return request.verdict.removed;
@@ -156,7 +158,7 @@ static bool take_entry(const hf_entry *entry, void *arg)
 
 void list_name(party *p, const char *name, size_t len, listing *l)
 {
-    hf_request request = {.verb = HF_VERB_LIST, .name = name, .name_len = len, .each = take_entry, .each_arg = l};
+    hf_request request = {.verb = HF_VERB_LIST, .name = name, .name_len = len, .list.each = take_entry, .list.arg = l};
 
     memset(l, 0, sizeof *l);
     must_succeed(p, &request);

@@ -142,9 +142,9 @@ static void line_up(suite_state *s, hf_claim claims[WAITERS])
 
 static hf_request try_to_stay(party *p, hf_claim *claim)
 {
-    hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = claim, .queue = true, .may_stay = true};
+    hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = claim, .attempt.queue = true, .attempt.may_stay = true};
 
-    request.place_until_us = hf__after_ms(hf__now_us(), LONG_MS / 2);
+    request.attempt.place_until_us = hf__after_ms(hf__now_us(), LONG_MS / 2);
     party_request(p, &request);
     return request;
 }

@@ -42,7 +42,7 @@ static void claim_in_doubt(suite_state *s)
     hf_claim one = claim_first(s->kind, fresh_name());
 
     must_grant(s->a, &one);
-    one.mark = 0;
+    one.cookie = 0;
     assert_true(release(s->a, &one).found);
     assert_holds(s->b, one.name, 0, 0);
 }
@@ -134,7 +134,7 @@ static void kept_is_not_revived(suite_state *s)
 {
     const char *name = fresh_name();
     hf_claim    one = claim_first(s->kind, name), two = claim_second(s->kind, name);
-    hf_request  late = {.verb = HF_VERB_ATTEMPT, .claim = &one, .queue = true};
+    hf_request  late = {.verb = HF_VERB_ATTEMPT, .claim = &one, .attempt.queue = true};
     hf_verdict  v;
     int64_t     ends_us;
 

@@ -72,9 +72,9 @@ static void without_the_mark(suite_state *s)
     hf_claim one = claim_first(s->kind, fresh_name());
 
     must_grant(s->a, &one);
-    one.mark = 0;
+    one.cookie = 0;
     assert_int_equal(renew(s->a, &one, LONG_MS), HF_RENEWAL_RENEWED);
-    one.mark = 0;
+    one.cookie = 0;
     assert_int_equal(renew(s->a, &one, 0), HF_RENEWAL_HELD);
 }
 
@@ -84,7 +84,7 @@ static void unknown_claim_is_gone(suite_state *s)
     hf_claim    one = claim_first(s->kind, name), unknown = claim_first(s->kind, name);
 
     must_grant(s->a, &one);
-    unknown.mark = one.mark; /* the id identifies a claim, not the mark */
+    unknown.cookie = one.cookie; /* the id identifies a claim, not the mark */
     assert_int_equal(renew(s->b, &unknown, LONG_MS), HF_RENEWAL_GONE);
     assert_int_equal(renew(s->b, &unknown, 0), HF_RENEWAL_GONE);
 }
@@ -105,7 +105,7 @@ static void each_claim_has_its_own_result(suite_state *s)
     hf_renewal batch[] = {{.claim = &held, .lease_ms = LONG_MS, .answer = 77},
                           {.claim = &gone, .lease_ms = LONG_MS, .answer = 77},
                           {.claim = &fixed, .lease_ms = 0, .answer = 77}};
-    hf_request request = {.verb = HF_VERB_RENEW, .renewals = batch, .count = 3};
+    hf_request request = {.verb = HF_VERB_RENEW, .renew.renewals = batch, .renew.count = 3};
 
     must_grant(s->a, &held);
     must_grant(s->a, &fixed);
@@ -125,7 +125,7 @@ static void many_at_once(suite_state *s)
     hf_claim   *claims = calloc(MANY, sizeof *claims);
     hf_renewal *batch = calloc(MANY, sizeof *batch);
     char (*names)[24] = calloc(MANY, sizeof *names);
-    hf_request request = {.verb = HF_VERB_RENEW, .renewals = batch, .count = MANY};
+    hf_request request = {.verb = HF_VERB_RENEW, .renew.renewals = batch, .renew.count = MANY};
 
     for (size_t i = 0; i < MANY; i++) {
         snprintf(names[i], sizeof names[i], "many:%zu", i);
@@ -148,7 +148,7 @@ static void many_at_once(suite_state *s)
 
 static void empty_batch(suite_state *s)
 {
-    hf_request request = {.verb = HF_VERB_RENEW, .renewals = NULL, .count = 0};
+    hf_request request = {.verb = HF_VERB_RENEW, .renew.renewals = NULL, .renew.count = 0};
 
     party_request(s->a, &request);
     assert_int_equal(request.status, HF_OK);

@@ -36,7 +36,7 @@ bool too_late(suite_state *s, int64_t ends_us)
 
 static bool attempt_short_lease(suite_state *s, hf_claim *claim, int answer, int64_t *fence)
 {
-    hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = claim, .queue = true};
+    hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = claim, .attempt.queue = true};
     int64_t    half_us = ends_after(claim->lease_ms / 2);
 
     party_request(s->a, &request);

@@ -65,8 +65,8 @@ static void expire(int64_t ticket)
 static void an_attempt_after_its_release_is_refused(void **state)
 {
     hf_claim   one = claim_first(&kind_mutex, "late:release"), two = claim_first(&kind_mutex, "late:release");
-    hf_request gone = {.verb = HF_VERB_RELEASE, .claim = &one, .unanswered = true};
-    hf_request late = {.verb = HF_VERB_ATTEMPT, .claim = &one, .queue = true};
+    hf_request gone = {.verb = HF_VERB_RELEASE, .claim = &one, .release.unanswered = true};
+    hf_request late = {.verb = HF_VERB_ATTEMPT, .claim = &one, .attempt.queue = true};
 
     (void)state;
     submit(a, &gone);
@@ -84,16 +84,16 @@ static void an_attempt_after_its_release_is_refused(void **state)
 static void a_release_in_doubt_leaves_nothing(void **state)
 {
     hf_claim   one = claim_first(&kind_rw, "late:doubt");
-    hf_request gone = {.verb = HF_VERB_RELEASE, .claim = &one, .unanswered = true};
-    hf_request late = {.verb = HF_VERB_ATTEMPT, .claim = &one, .queue = true};
+    hf_request gone = {.verb = HF_VERB_RELEASE, .claim = &one, .release.unanswered = true};
+    hf_request late = {.verb = HF_VERB_ATTEMPT, .claim = &one, .attempt.queue = true};
 
     (void)state;
     must_grant(a, &one);
-    one.mark = 0;
+    one.cookie = 0;
     submit(a, &gone);
     assert_int_equal(gone.status, HF_OK);
     assert_true(gone.verdict.found);
-    one.mark = 0;
+    one.cookie = 0;
     submit(a, &late);
     assert_int_equal(late.status, HF_EUNREACHABLE);
     assert_holds(b, "late:doubt", 0, 0);
@@ -102,13 +102,13 @@ static void a_release_in_doubt_leaves_nothing(void **state)
 static void an_attempt_after_its_deadline_is_refused(void **state)
 {
     hf_claim   one = claim_first(&kind_mutex, "late:time");
-    hf_request late = {.verb = HF_VERB_ATTEMPT, .claim = &one, .queue = true};
+    hf_request late = {.verb = HF_VERB_ATTEMPT, .claim = &one, .attempt.queue = true};
 
     (void)state;
     late.not_after_us = party_store(a)->ops->clock_us(party_store(a)) - 5 * HF_US_PER_S;
     submit(a, &late);
     assert_int_equal(late.status, HF_EUNREACHABLE);
-    assert_true(late.late);
+    assert_true(late.attempt.late);
     assert_holds(b, "late:time", 0, 0);
 }
 
@@ -209,8 +209,8 @@ static void a_tombstone_is_not_idle(void **state)
 {
     const char *name = "idle:stone";
     hf_claim    one = claim_first(&kind_mutex, name), two = claim_first(&kind_mutex, name);
-    hf_request  gone = {.verb = HF_VERB_RELEASE, .claim = &one, .unanswered = true};
-    hf_request  late = {.verb = HF_VERB_ATTEMPT, .claim = &one, .queue = true};
+    hf_request  gone = {.verb = HF_VERB_RELEASE, .claim = &one, .release.unanswered = true};
+    hf_request  late = {.verb = HF_VERB_ATTEMPT, .claim = &one, .attempt.queue = true};
     int64_t     before = idle_names();
 
     (void)state;
@@ -241,7 +241,7 @@ static void a_fast_path_attempt_is_idempotent(void **state)
     release(a, &one);
     one = claim_new_id(one);
     fence = must_grant(a, &one);
-    one.mark = 0;
+    one.cookie = 0;
     assert_int_equal(must_grant(a, &one), fence);
     assert_holds(b, "idle:lost", 1, 0);
     assert_true(release(a, &one).found);
@@ -369,8 +369,8 @@ static void renewals_go_before_queued_attempts(void **state)
     hf_renewal   renewal = {.claim = &held, .lease_ms = LONG_MS};
     hf_request   attempts[BURST];
     hf_request   renewing = {.verb = HF_VERB_RENEW,
-                             .renewals = &renewal,
-                             .count = 1,
+                             .renew.renewals = &renewal,
+                             .renew.count = 1,
                              .deadline_us = deadline_us,
                              .done = burst_renewal_done};
     hf__db_conn *conns[HF__POOL_SIZE];
@@ -425,7 +425,7 @@ static void waiters_that_queue_together_are_all_woken(void **state)
         must_grant(a, &held[i]);
         attempts[i] = (hf_request){.verb = HF_VERB_ATTEMPT,
                                    .claim = &waiting[i],
-                                   .queue = true,
+                                   .attempt.queue = true,
                                    .deadline_us = deadline_us,
                                    .done = count_queued};
     }

@@ -185,7 +185,7 @@ int one_shot(const char *name)
 
 void must_fail(party *p, hf_claim *claim, int status, const char *words)
 {
-    hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = claim, .queue = true};
+    hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = claim, .attempt.queue = true};
 
     party_request(p, &request);
     if (request.status != status || strstr(request.err.text, words) == NULL)

@@ -133,7 +133,8 @@ static void fences_rise_across_deletions(void **state)
 static void a_deletion_wakes_the_waiter_and_does_not_cancel_it(void **state)
 {
     hf_claim   holder = mutex_claim("vanishing", HOUR_MS), waiter = claim_new_id(holder);
-    hf_request again = {.verb = HF_VERB_ATTEMPT, .claim = &waiter, .queue = true, .place_until_us = HF_NEVER_US};
+    hf_request again = {
+        .verb = HF_VERB_ATTEMPT, .claim = &waiter, .attempt.queue = true, .attempt.place_until_us = HF_NEVER_US};
 
     (void)state;
     must_grant(b, &holder);
@@ -316,7 +317,7 @@ static void an_unreadable_record_is_refused(void **state)
         "{\\'format\\':1,\\'name\\':\\'other\\',\\'ticket\\':0,\\'writes\\':[],\\'claims\\':[]}"};
     hf_claim   claim = mutex_claim("damaged", HOUR_MS);
     hf_request breaking = {.verb = HF_VERB_BREAK, .name = claim.name, .name_len = claim.name_len};
-    hf_request listing_all = {.verb = HF_VERB_LIST, .each = ignore_entry};
+    hf_request listing_all = {.verb = HF_VERB_LIST, .list.each = ignore_entry};
 
     (void)state;
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
@@ -335,11 +336,14 @@ static void a_full_record_refuses_claims_and_takes_a_result(void **state)
     static const char          result[HF_RESULT_MAX];
     char                       note[96] = "";
     hf_claim                   holder = mutex_claim("full", HOUR_MS), waiter = holder;
-    hf_request                 request = {.verb = HF_VERB_ATTEMPT, .claim = &waiter, .queue = true};
+    hf_request                 request = {.verb = HF_VERB_ATTEMPT, .claim = &waiter, .attempt.queue = true};
 
-    hf_request complete = {
-        .verb = HF_VERB_RELEASE, .claim = &holder, .complete = true, .result = result, .result_len = sizeof result};
-    int waiters = -1;
+    hf_request complete = {.verb = HF_VERB_RELEASE,
+                           .claim = &holder,
+                           .release.complete = true,
+                           .release.result = result,
+                           .release.result_len = sizeof result};
+    int        waiters = -1;
 
     (void)state;
     holder.once = &terms;
@@ -395,7 +399,7 @@ static void only_idle_leases_of_holdfast_are_swept(void **state)
     static const hf_once_terms terms = {.keep_ms = HOUR_MS};
     static const char *const   kept[] = {"swept-held", "swept-done", "swept-taken", "swept-recent", "swept-theirs"};
     hf_claim                   held = mutex_claim(kept[0], HOUR_MS), done = mutex_claim(kept[1], HOUR_MS), trigger;
-    hf_request                 complete = {.verb = HF_VERB_RELEASE, .claim = &done, .complete = true};
+    hf_request                 complete = {.verb = HF_VERB_RELEASE, .claim = &done, .release.complete = true};
 
     (void)state;
     done.once = &terms;

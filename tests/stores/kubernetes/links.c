@@ -48,10 +48,10 @@ static void delay_replies(int64_t delay_ms)
 static int renew_patiently(hf_claim *claim)
 {
     hf_renewal renewal = {claim, HOUR_MS};
-    hf_request request = {.verb = HF_VERB_RENEW, .renewals = &renewal, .count = 1};
+    hf_request request = {.verb = HF_VERB_RENEW, .renew.renewals = &renewal, .renew.count = 1};
 
     request.deadline_us = ends_after(TIMEOUT_MS);
-    request.useful_until_us = ends_after(2 * WAIT_MS);
+    request.renew.useful_until_us = ends_after(2 * WAIT_MS);
     must_succeed(far, &request);
     return renewal.answer;
 }
@@ -105,7 +105,7 @@ static void slow_renewals_run_side_by_side(void **state)
     ((hf_store_env *)(uintptr_t)party_store(a)->env)->server_timeout_ms = TIMEOUT_MS;
     spied.put = put_slowly;
     renew(a, &claims[0], HOUR_MS);
-    must_succeed(a, &(hf_request){.verb = HF_VERB_RENEW, .renewals = renewals, .count = 2});
+    must_succeed(a, &(hf_request){.verb = HF_VERB_RENEW, .renew.renewals = renewals, .renew.count = 2});
     assert_true(overlapped);
 }
 
@@ -168,7 +168,8 @@ static void a_check_goes_on_while_replies_arrive(void **state)
     (void)state;
     delay_replies(300);
     must_succeed(
-        far, &(hf_request){.verb = HF_VERB_CHECK, .finding = ignore_finding, .deadline_us = ends_after(TIMEOUT_MS)});
+        far,
+        &(hf_request){.verb = HF_VERB_CHECK, .check.finding = ignore_finding, .deadline_us = ends_after(TIMEOUT_MS)});
 }
 
 static void a_break_goes_on_while_replies_arrive(void **state)

@@ -82,7 +82,8 @@ static void waiters_make_way_for_an_overdue_renewal(void **state)
 {
     hf_claim   holder = mutex_claim("crowded", HOUR_MS), waiter = claim_new_id(holder);
     hf_renewal renewal = {.claim = &holder, .lease_ms = HOUR_MS};
-    hf_request request = {.verb = HF_VERB_RENEW, .renewals = &renewal, .count = 1, .deadline_us = ends_after(HOUR_MS)};
+    hf_request request = {
+        .verb = HF_VERB_RENEW, .renew.renewals = &renewal, .renew.count = 1, .deadline_us = ends_after(HOUR_MS)};
 
     (void)state;
     ((hf_store_env *)(uintptr_t)party_store(a)->env)->watchdog_ms = HOUR_MS;
@@ -121,8 +122,8 @@ static void *queue_up(void *arg)
 {
     racer *r = arg;
 
-    r->request =
-        (hf_request){.verb = HF_VERB_ATTEMPT, .claim = &r->claim, .queue = true, .deadline_us = ends_after(HOUR_MS)};
+    r->request = (hf_request){
+        .verb = HF_VERB_ATTEMPT, .claim = &r->claim, .attempt.queue = true, .deadline_us = ends_after(HOUR_MS)};
     party_request(a, &r->request);
     return NULL;
 }
@@ -215,7 +216,7 @@ static int put_later(hf_store *store, const hf__record *record, const hf__moment
 static int write_after_the_release(const char *name)
 {
     hf_claim   claim = mutex_claim(name, HOUR_MS);
-    hf_request undo = {.verb = HF_VERB_RELEASE, .claim = &claim, .unanswered = true};
+    hf_request undo = {.verb = HF_VERB_RELEASE, .claim = &claim, .release.unanswered = true};
     hf__record stored = {.count = 0};
     hf_error   err;
     int        status;
@@ -500,8 +501,8 @@ static void requests_of_a_batch(void **state)
     static hf_claim   claims[NAMES];
     static hf_renewal renewals[NAMES];
     int               listed = 0;
-    hf_request        renewing = {.verb = HF_VERB_RENEW, .renewals = renewals, .count = NAMES};
-    hf_request        listing_all = {.verb = HF_VERB_LIST, .each = count_entry, .each_arg = &listed};
+    hf_request        renewing = {.verb = HF_VERB_RENEW, .renew.renewals = renewals, .renew.count = NAMES};
+    hf_request        listing_all = {.verb = HF_VERB_LIST, .list.each = count_entry, .list.arg = &listed};
 
     (void)state;
     for (int i = 0; i < NAMES; i++) {
@@ -538,7 +539,7 @@ static void distant_renewals_run_side_by_side(void **state)
     static const char *const names[FAR_NAMES] = {"far-0", "far-1", "far-2"};
     hf_claim                 claims[FAR_NAMES];
     hf_renewal               renewals[FAR_NAMES];
-    hf_request               renewing = {.verb = HF_VERB_RENEW, .renewals = renewals, .count = FAR_NAMES};
+    hf_request               renewing = {.verb = HF_VERB_RENEW, .renew.renewals = renewals, .renew.count = FAR_NAMES};
 
     (void)state;
     for (int i = 0; i < FAR_NAMES; i++) {

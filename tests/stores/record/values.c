@@ -197,7 +197,7 @@ static hf_verdict apply(crowd *c, int who, int verb)
                           .fair = c->fair,
                           .weight = 1,
                           .lease_ms = 30000};
-    hf_request   request = {.verb = verb, .claim = &claim, .queue = true};
+    hf_request   request = {.verb = verb, .claim = &claim, .attempt.queue = verb == HF_VERB_ATTEMPT};
     int64_t      now_us = true_us += HF_US_PER_MS;
     hf__change   change = {.env = &env,
                            .request = &request,

@@ -185,8 +185,8 @@ static void queued_requests_fail_at_their_deadlines(void **state)
     occupy_a_worker(&slow[1], HF_VERB_RENEW);
     begin(&patient, HF_VERB_ATTEMPT, LONG_MS);
     begin(&attempt, HF_VERB_ATTEMPT, 60);
-    prepare(&renewal, HF_VERB_RENEW, 30)->renewals = &claim;
-    renewal.request.count = 1;
+    prepare(&renewal, HF_VERB_RENEW, 30)->renew.renewals = &claim;
+    renewal.request.renew.count = 1;
     hf__executor_begin(&executor, &renewal.request);
     assert_true(await(&attempt.completions) && await(&renewal.completions));
     assert_failed_unsent(&attempt, "timed out");

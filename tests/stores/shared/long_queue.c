@@ -26,7 +26,7 @@ static int64_t bytes_to_stay(party *p, hf_claim *claim)
 
     must_wait(p, claim);
     for (int i = 0; i < SAMPLES; i++) {
-        hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = claim, .queue = true, .may_stay = true};
+        hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = claim, .attempt.queue = true, .attempt.may_stay = true};
         int64_t    bytes = -proxy_get_stats(relay).bytes[PROXY_DOWN];
         must_succeed(p, &request);
         assert_int_equal(request.verdict.answer, HF_REFUSED);

@@ -49,7 +49,7 @@ static bool on_finding(const hf_finding *finding, void *arg)
 
 static hf_request request_for(seen *s)
 {
-    return (hf_request){.each = on_entry, .each_mark = on_mark, .finding = on_finding, .each_arg = s};
+    return (hf_request){.verb = HF_VERB_LIST, .list = {.each = on_entry, .each_mark = on_mark, .arg = s}};
 }
 
 /* The name's memory is gone before the delivery. */
@@ -125,7 +125,7 @@ static void an_incomplete_page_is_not_delivered(void **state)
 static void findings_have_labels_and_stop(void **state)
 {
     seen         s = {.left = 2};
-    hf_request   request = request_for(&s);
+    hf_request   request = {.verb = HF_VERB_CHECK, .check = {on_finding, &s}};
     hf__findings findings = hf__findings_of(&request);
 
     (void)state;
@@ -162,7 +162,7 @@ static void clocks_and_round_trips(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         seen         s = {.left = -1};
-        hf_request   request = request_for(&s);
+        hf_request   request = {.verb = HF_VERB_CHECK, .check = {on_finding, &s}};
         hf__findings findings = hf__findings_of(&request);
         hf__report_round_trip(&findings, &rows[i].probes);
         hf__report_clock(&findings, &rows[i].probes, rows[i].risk);

@@ -229,8 +229,8 @@ static void a_mark_and_a_release(void **state)
         {"other 3 done", false, SAME, SAME, false},
     };
     hf_claim   claim = {.id = own_id};
-    hf_request failed = {.claim = &claim, .try_end = HF_TRY_FAILED},
-               unused = {.claim = &claim, .try_end = HF_TRY_UNUSED};
+    hf_request failed = {.verb = HF_VERB_RELEASE, .claim = &claim, .release.try_end = HF_TRY_FAILED},
+               unused = {.verb = HF_VERB_RELEASE, .claim = &claim, .release.try_end = HF_TRY_UNUSED};
 
     (void)state;
     for (size_t i = 0; i < COUNT(rows); i++) {

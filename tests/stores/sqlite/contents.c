@@ -138,8 +138,8 @@ static void invalid_rows_cause_no_crash(void **state)
     for (int round = 0; round < 100; round++) {
         hf_claim   one = claim_first(&suite_kinds[rand_r(&seed) % suite_kind_count], "rows");
         hf_renewal renewal = {.claim = &one, .lease_ms = LONG_MS, .answer = 77};
-        hf_request requests[] = {{.verb = HF_VERB_ATTEMPT, .claim = &one, .queue = round % 2 == 0},
-                                 {.verb = HF_VERB_RENEW, .renewals = &renewal, .count = 1},
+        hf_request requests[] = {{.verb = HF_VERB_ATTEMPT, .claim = &one, .attempt.queue = round % 2 == 0},
+                                 {.verb = HF_VERB_RENEW, .renew.renewals = &renewal, .renew.count = 1},
                                  {.verb = HF_VERB_BREAK, .name = "rows", .name_len = 4},
                                  {.verb = HF_VERB_RELEASE, .claim = &one}};
         size_t     used = (size_t)snprintf(text, sizeof text, "INSERT INTO holdfast_claim VALUES (x'726f7773'");
@@ -199,9 +199,10 @@ static void a_failed_attempt_is_rolled_back(void **state)
     hf__conn                   conn;
     hf__txn                    txn = {.ops = &hf__conn_ops, .conn = &conn, .hooks = &hooks, .env = party_store(p)->env};
     hf__txn_wakes              wakes = {.count = 0};
-    hf_request request = {.claim = &two, .queue = true, .deadline_us = hf__after_ms(hf__now_us(), 5000)};
-    hf_url     url;
-    hf_error   err;
+    hf_request                 request = {
+        .verb = HF_VERB_ATTEMPT, .claim = &two, .attempt.queue = true, .deadline_us = hf__after_ms(hf__now_us(), 5000)};
+    hf_url   url;
+    hf_error err;
 
     (void)state;
     must_grant(p, &one);
@@ -239,7 +240,7 @@ static void check_reports_loose_permissions(void **state)
     party      *p = open_url(url_in(folder, "l.db"));
     char        path[PATH_MAX + 64];
     found       good = {.severity = {0}}, bad = {.severity = {0}};
-    hf_request  request = {.verb = HF_VERB_CHECK, .finding = note_finding, .each_arg = &good};
+    hf_request  request = {.verb = HF_VERB_CHECK, .check.finding = note_finding, .check.arg = &good};
 
     (void)state;
     party_request(p, &request);
@@ -250,7 +251,7 @@ static void check_reports_loose_permissions(void **state)
     assert_non_null(strstr(good.topics, "file system="));
     snprintf(path, sizeof path, "%s/l.db", folder);
     assert_int_equal(chmod(path, 0666), 0);
-    request = (hf_request){.verb = HF_VERB_CHECK, .finding = note_finding, .each_arg = &bad};
+    request = (hf_request){.verb = HF_VERB_CHECK, .check.finding = note_finding, .check.arg = &bad};
     party_request(p, &request);
     assert_int_equal(bad.severity[2], 1);
     party_close(p);
@@ -260,7 +261,7 @@ static void check_reports_a_mode_without_effect(void **state)
 {
     const char *folder = fresh_folder();
     found       seen = {.severity = {0}};
-    hf_request  request = {.verb = HF_VERB_CHECK, .finding = note_finding, .each_arg = &seen};
+    hf_request  request = {.verb = HF_VERB_CHECK, .check.finding = note_finding, .check.arg = &seen};
 
     (void)state;
     party_close(open_url(url_in(folder, "l.db")));
@@ -285,7 +286,7 @@ static void check_reports_the_wal_reset_bug(void **state)
     static const int may_not[] = {3044006, 3050007, 3051003, 3052000, 4000000};
     party           *p = open_url(url_in(fresh_folder(), "l.db"));
     hf_finding       library = {.severity = -1};
-    hf_request       request = {.verb = HF_VERB_CHECK, .finding = note_library, .each_arg = &library};
+    hf_request       request = {.verb = HF_VERB_CHECK, .check.finding = note_library, .check.arg = &library};
 
     (void)state;
     for (size_t i = 0; i < sizeof may / sizeof may[0]; i++)
@@ -363,7 +364,7 @@ static void a_client_with_another_clock_is_refused(void **state)
 {
     const char *folder = fresh_folder();
     hf_claim    one = claim_first(&kind_mutex, "clock");
-    hf_request  request = {.verb = HF_VERB_ATTEMPT, .claim = &one, .queue = true};
+    hf_request  request = {.verb = HF_VERB_ATTEMPT, .claim = &one, .attempt.queue = true};
     party      *p;
 
     (void)state;

@@ -217,9 +217,9 @@ static void expect_all_refused(party *p, hf_claim *held)
 {
     hf_claim   other = claim_first(&kind_mutex, "another");
     hf_renewal renewal = {.claim = held, .lease_ms = LONG_MS, .answer = 77};
-    hf_request requests[] = {{.verb = HF_VERB_ATTEMPT, .claim = &other, .queue = true},
+    hf_request requests[] = {{.verb = HF_VERB_ATTEMPT, .claim = &other, .attempt.queue = true},
                              {.verb = HF_VERB_RELEASE, .claim = held},
-                             {.verb = HF_VERB_RENEW, .renewals = &renewal, .count = 1}};
+                             {.verb = HF_VERB_RENEW, .renew.renewals = &renewal, .renew.count = 1}};
 
     for (size_t i = 0; i < sizeof requests / sizeof requests[0]; i++) {
         party_request(p, &requests[i]);
@@ -440,7 +440,7 @@ static void removed_wal_files_fail_all_requests(void **state)
         hf_claim    held = claim_first(&kind_mutex, "held"), one = claim_first(&kind_mutex, "one");
         hf_renewal  renewal = {.claim = &held, .lease_ms = LONG_MS};
         hf_request  attempts = {.verb = HF_VERB_ATTEMPT, .claim = &one};
-        hf_request  renewals = {.verb = HF_VERB_RENEW, .renewals = &renewal, .count = 1};
+        hf_request  renewals = {.verb = HF_VERB_RENEW, .renew.renewals = &renewal, .renew.count = 1};
         char        file[PATH_MAX + 64], other[PATH_MAX + 64];
 
         must_grant(p, &held);

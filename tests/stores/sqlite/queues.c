@@ -92,7 +92,7 @@ static void change_row(int index, const char *assignment)
     char text[200];
 
     snprintf(text, sizeof text, "UPDATE holdfast_claim SET %s WHERE ticket = %lld", assignment,
-             (long long)claims[index].mark);
+             (long long)claims[index].cookie);
     sql(folder, text);
 }
 
@@ -197,7 +197,7 @@ static void a_waiter_that_has_lost_its_row_joins_at_the_end(void **state)
     forget(30);
     claims[count++] = lost;
     check_attempt(count - 1);
-    assert_true(claims[count - 1].mark > claims[count - 2].mark);
+    assert_true(claims[count - 1].cookie > claims[count - 2].cookie);
 }
 
 static void a_place_far_back_is_not_counted(void **state)

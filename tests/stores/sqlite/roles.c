@@ -221,7 +221,7 @@ static int role_crowd(int64_t for_ms, unsigned seed)
             atomic_fetch_add(&page->timeouts, 1);
             continue;
         }
-        crowd_hold(page, which, claim.mark, weight, capacity, (unsigned)rand_r(&seed) % 1000);
+        crowd_hold(page, which, claim.cookie, weight, capacity, (unsigned)rand_r(&seed) % 1000);
         release(p, &claim);
     }
     party_close(p);
@@ -370,7 +370,7 @@ static void live_through_full_disk(party *p, const char *folder)
     for (i = 0; i < 20000 && status == HF_OK; i++) {
         snprintf(name, sizeof name, "full:%d", i);
         hf_claim   one = claim_first(&kind_mutex, name);
-        hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = &one, .queue = true};
+        hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = &one, .attempt.queue = true};
         party_request(p, &request);
         status = request.status;
     }

@@ -60,14 +60,14 @@ int hf__etcd_break(hf__etcd_op *op, hf_request *request)
     hf_id                 id;
     int                   status;
 
-    if (request->claim_hex != NULL && !hf__id_parse(&id, request->claim_hex))
+    if (request->breaking.claim_hex != NULL && !hf__id_parse(&id, request->breaking.claim_hex))
         return hf__fail(op->call.err, HF_EINVALID, "a claim's id is 32 hexadecimal digits");
     if ((status = hf__etcd_fetch_queue(op, request->name)) != HF_OK)
         return status;
-    if (request->claim_hex == NULL)
+    if (request->breaking.claim_hex == NULL)
         return remove_holders(op, request);
     entry = hf__etcd_queue_find(&op->queue, &id);
-    if (request->forgets)
+    if (request->breaking.forgets)
         return forget(op, request, entry);
     return entry != NULL ? remove_claim(op, request, entry) : HF_OK;
 }

@@ -37,7 +37,8 @@ static bool next_page(size_t count, void *arg)
 /* The keys of the request's prefix begin with the result. */
 static const char *scan_prefix(const reading *r, hf__etcd_key *key)
 {
-    snprintf(key->text, sizeof key->text, "%s%s", r->prefix, r->request->prefix != NULL ? r->request->prefix : "");
+    snprintf(key->text, sizeof key->text, "%s%s", r->prefix,
+             r->request->list.prefix != NULL ? r->request->list.prefix : "");
     return key->text;
 }
 

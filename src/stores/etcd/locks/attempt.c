@@ -66,7 +66,7 @@ static void add_join(attempt *a)
 {
     hf__buffer *txn = &a->op->call.request;
     const char *guard = a->op->etcd->guard_key.text;
-    bool        only_if_free = a->tentative && !a->request->queue;
+    bool        only_if_free = a->tentative && !a->request->attempt.queue;
     bool        only_if_unmarked = a->tentative && a->request->claim->once != NULL;
 
     if (only_if_unmarked) {
@@ -148,7 +148,8 @@ static int handle_missing_key(attempt *a)
     if (status != HF_OK)
         return status;
     a->claim->expires_us = 0;
-    if (hf__etcd_session_now(a->op->etcd).lease.id == a->claim->lease && hf__now_us() < a->request->place_until_us)
+    if (hf__etcd_session_now(a->op->etcd).lease.id == a->claim->lease &&
+        hf__now_us() < a->request->attempt.place_until_us)
         return hf__fail(a->op->call.err, HF_CANCELLED, "the waiter was removed");
     return AGAIN;
 }
@@ -203,9 +204,9 @@ static int refuse(attempt *a, const hf__etcd_entry *own, size_t place)
 
     verdict->holder = first->holder;
     verdict->again_ms = renewal_ms(a);
-    if (first->holder.left_ms > 0 && (!a->request->queue || first->state == HF__ETCD_KEPT))
+    if (first->holder.left_ms > 0 && (!a->request->attempt.queue || first->state == HF__ETCD_KEPT))
         verdict->again_ms = MIN(verdict->again_ms, first->holder.left_ms);
-    if (!a->request->queue && !has_place(a))
+    if (!a->request->attempt.queue && !has_place(a))
         return withdraw(a, HF_REFUSED);
     if (place == 1)
         verdict->again_ms = until_overdue_ms(a->op->queue.entries, own, verdict->again_ms);
@@ -247,7 +248,7 @@ static int grant(attempt *a)
         status = draw_fence(a, &found);
     if (status != HF_OK || !found)
         return status != HF_OK ? status : AGAIN;
-    a->request->tries = claim->value.tries;
+    a->request->attempt.tries = claim->value.tries;
     verdict->answer = HF_GRANTED;
     verdict->fence = claim->value.fence;
     verdict->lease_ms = hf__etcd_claim_extend(a->op, claim, &a->session, a->request->claim->lease_ms);
@@ -293,7 +294,7 @@ static int decide(attempt *a)
         return withdraw(a, HF_MARKED);
     if (conflict != NULL)
         return report_conflict(a, conflict);
-    if (own->created == 0 && (place == 0 || a->request->queue))
+    if (own->created == 0 && (place == 0 || a->request->attempt.queue))
         return AGAIN;
     return place == 0 ? grant(a) : refuse(a, own, place);
 }
@@ -305,7 +306,7 @@ static int run_round(attempt *a)
 
     if (status != HF_OK || (status = hf__etcd_stay(a->op, a->request, a->claim)) != HF_OK)
         return status;
-    if (a->request->stayed) {
+    if (a->request->attempt.stayed) {
         verdict->again_ms = renewal_ms(a);
         verdict->lease_ms = hf__etcd_claim_extend(a->op, a->claim, &a->session, a->request->claim->lease_ms);
         return HF_OK;
@@ -348,9 +349,9 @@ static int grant_for_a_moment(attempt *a)
         status = hf__etcd_count_keyless_try(a->op, request->claim, a->prefix.text, &a->mark, &written);
     if (status != HF_OK || !written)
         return status != HF_OK ? status : AGAIN;
-    request->tries = hf__mark_tries_with(mark, request->claim);
+    request->attempt.tries = hf__mark_tries_with(mark, request->claim);
     request->verdict = (hf_verdict){.answer = HF_GRANTED, .lease_ms = request->claim->lease_ms};
-    request->released = true;
+    request->attempt.released = true;
     return HF_OK;
 }
 
@@ -360,7 +361,7 @@ static int run_rounds(attempt *a)
 
     if (a->claim != NULL && a->claim->value.state == HF__ETCD_KEPT)
         return hf__fail(a->op->call.err, HF_CANCELLED, "the claim has been released");
-    if (a->claim == NULL && a->request->momentary && (status = grant_for_a_moment(a)) != AGAIN)
+    if (a->claim == NULL && a->request->attempt.momentary && (status = grant_for_a_moment(a)) != AGAIN)
         return status;
     do {
         status = run_round(a);

@@ -184,7 +184,7 @@ int hf__etcd_end_try(hf__etcd_op *op, const hf_request *request, const hf__etcd_
     mark.value.tries = tries;
     mark.value.result = bound_of(requested);
     hf__replace_note(&mark.value.holder, request);
-    if (request->try_end == HF_TRY_UNUSED)
+    if (request->release.try_end == HF_TRY_UNUSED)
         mark.value.id = (hf_id){{0}};
     return keep_tries(op, mark.modified == 0 ? claim : NULL, &mark, hf__mark_lifetime_ms(request));
 }
@@ -198,7 +198,7 @@ static int write_result(hf__etcd_op *op, const hf_request *request, hf__etcd_cla
     value.fence = claim->value.fence;
     memcpy(value.holder.note, claim->value.holder.note, sizeof value.holder.note);
     hf__replace_note(&value.holder, request);
-    value.result = (hf__bytes){request->result, request->result_len};
+    value.result = (hf__bytes){request->release.result, request->release.result_len};
     return write_mark(op, claim, key, &value, &claim->finished);
 }
 

@@ -35,17 +35,17 @@ static int release(hf__etcd_op *op, hf_request *request, hf__etcd_claim *claim)
 {
     bool held = hf__etcd_claim_is_held(claim), *found = &request->verdict.found;
 
-    if (request->complete)
+    if (request->release.complete)
         return hf__etcd_complete(op, request, claim);
     /* A refusal, as by a full database, leaves the try as it was counted and must not keep the name taken. */
-    if (request->try_end != HF_TRY_NONE && hf__etcd_end_try(op, request, claim) == HF_EUNREACHABLE)
+    if (request->release.try_end != HF_TRY_NONE && hf__etcd_end_try(op, request, claim) == HF_EUNREACHABLE)
         return HF_EUNREACHABLE;
     if (claim == NULL)
         return HF_OK;
-    if (request->to_shared)
+    if (request->release.to_shared)
         return held ? downgrade(op, claim, found) : HF_OK;
-    if (request->keep_ms > 0 && (held || claim->value.state == HF__ETCD_KEPT))
-        return keep(op, claim, request->keep_ms, found);
+    if (request->release.keep_ms > 0 && (held || claim->value.state == HF__ETCD_KEPT))
+        return keep(op, claim, request->release.keep_ms, found);
     return hf__etcd_claim_remove(op, claim, found);
 }
 

@@ -131,11 +131,11 @@ static void defer(hf__etcd_op *op, hf_renewal *renewals, size_t count)
 static int renew_batches(hf__etcd_op *op, hf_request *request)
 {
     int64_t until_us = op->begun_us / 2 + request->deadline_us / 2;
-    size_t  left = request->count;
+    size_t  left = request->renew.count;
 
-    while (left > 0 && (left == request->count || hf__now_us() < until_us)) {
+    while (left > 0 && (left == request->renew.count || hf__now_us() < until_us)) {
         size_t size = atomic_load(&op->etcd->batch_size), count = MIN(left, size);
-        int    status = renew_batch(op, request->renewals + left - count, count);
+        int    status = renew_batch(op, request->renew.renewals + left - count, count);
 
         if (status == HF_OK) {
             left -= count;
@@ -146,7 +146,7 @@ static int renew_batches(hf__etcd_op *op, hf_request *request)
             return status;
         }
     }
-    defer(op, request->renewals, left);
+    defer(op, request->renew.renewals, left);
     return HF_OK;
 }
 
@@ -155,12 +155,14 @@ int hf__etcd_renew(hf__etcd_op *op, hf_request *request)
 {
     int status;
 
-    op->call.deadline_us = MAX(request->deadline_us, request->useful_until_us);
+    op->call.deadline_us = MAX(request->deadline_us, request->renew.useful_until_us);
     status = hf__etcd_session_renew(op, false);
-    for (size_t i = 0; i < request->count; i++)
-        request->renewals[i].answer = HF_RENEWAL_UNKNOWN;
+    for (size_t i = 0; i < request->renew.count; i++)
+        request->renew.renewals[i].answer = HF_RENEWAL_UNKNOWN;
     if (status == HF_OK)
         status = renew_batches(op, request);
     /* The answers before a failure count, so a slow link still renews any number of claims. */
-    return request->count > 0 && request->renewals[request->count - 1].answer != HF_RENEWAL_UNKNOWN ? HF_OK : status;
+    return request->renew.count > 0 && request->renew.renewals[request->renew.count - 1].answer != HF_RENEWAL_UNKNOWN
+               ? HF_OK
+               : status;
 }

@@ -53,12 +53,12 @@ int hf__etcd_stay(hf__etcd_op *op, hf_request *request, const hf__etcd_claim *cl
 {
     int status;
 
-    if (!request->may_stay || claim->still_blocked.len == 0)
+    if (!request->attempt.may_stay || claim->still_blocked.len == 0)
         return HF_OK;
     hf__buffer_add(&op->call.request, claim->still_blocked.bytes, claim->still_blocked.len);
     hf__etcd_get(&op->call.request, HF__ELSE, claim->key);
     status = hf__etcd_commit(op);
-    request->stayed = status == HF_OK && hf__etcd_succeeded(op->call.reply);
-    request->may_stay = request->stayed;
+    request->attempt.stayed = status == HF_OK && hf__etcd_succeeded(op->call.reply);
+    request->attempt.may_stay = request->attempt.stayed;
     return status;
 }

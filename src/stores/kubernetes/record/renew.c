@@ -59,8 +59,8 @@ static void *renew_share(void *arg)
     share      *s = arg;
     hf_request *request = &s->request;
 
-    for (size_t i; (i = atomic_fetch_add(&s->batch->taken, 1)) < request->count;) {
-        renew_one(s, &request->renewals[request->count - 1 - i]);
+    for (size_t i; (i = atomic_fetch_add(&s->batch->taken, 1)) < request->renew.count;) {
+        renew_one(s, &request->renew.renewals[request->renew.count - 1 - i]);
         if (hf__now_us() >= request->deadline_us)
             break;
     }
@@ -86,14 +86,14 @@ static size_t renewals_per_thread(hf__record_store *store)
 
 int hf__record_renew(hf__record_store *store, hf_request *request)
 {
-    batch  all = {.store = store, .until_us = MAX(request->deadline_us, request->useful_until_us)};
+    batch  all = {.store = store, .until_us = MAX(request->deadline_us, request->renew.useful_until_us)};
     share  shares[THREADS_MAX];
     size_t threads = 1, per_thread = renewals_per_thread(store);
 
     all.deadline = deadline_of(request, store->base.env->server_timeout_ms, &all.until_us);
     request->status = HF_OK;
     shares[0] = (share){&all, *request};
-    for (; threads < THREADS_MAX && threads * per_thread < request->count; threads++) {
+    for (; threads < THREADS_MAX && threads * per_thread < request->renew.count; threads++) {
         shares[threads] = (share){&all, *request};
         if (hf__thread_start(&shares[threads].thread, renew_share, &shares[threads], "hf-renew") != 0)
             break;

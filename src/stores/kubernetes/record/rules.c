@@ -10,6 +10,7 @@
 #include "base/error.h"
 #include "base/id.h"
 #include "base/name.h"
+#include "base/request.h"
 #include "base/time/clock.h"
 #include "stores/kubernetes/record/crowd.h"
 #include "stores/kubernetes/record/format.h"
@@ -59,7 +60,7 @@ static int write_mark(hf__change *change, const hf__record_claim *own)
         return out_of_memory(change);
     memcpy(result, hf__mark_result(request), result_len);
     memcpy(mark.digest, request->claim->once->digest, HF_DIGEST_SIZE);
-    mark.info = (hf_mark){.done = request->complete,
+    mark.info = (hf_mark){.done = hf__request_completes(request),
                           .tries = hf__mark_tries_with(hf__record_mark(record), request->claim),
                           .fence = request->claim->fence,
                           .result_len = result_len,
@@ -87,7 +88,7 @@ static int end_try(hf__change *change, const hf__record_claim *holder)
     hf__replace_note(&record->mark.info.holder, change->request);
     if (tries == 0)
         hf__record_remove_mark(record);
-    else if (change->request->try_end == HF_TRY_FAILED)
+    else if (change->request->release.try_end == HF_TRY_FAILED)
         record->mark_term = hf__term_new(hf__mark_lifetime_ms(change->request), &change->at);
     else
         record->mark.claim = (hf_id){{0}};
@@ -163,7 +164,7 @@ static void refuse(hf__change *change, const hf__standing *standing, bool queued
 
     verdict->place = queued ? standing->place : 0;
     verdict->again_ms = standing->again_ms;
-    if (change->request->queue)
+    if (change->request->attempt.queue)
         verdict->again_ms = MIN(verdict->again_ms, change->request->claim->lease_ms / RENEWALS_PER_LEASE);
     verdict->holder = standing->first->holder;
     verdict->holder.left_ms = hf__term_left_ms(&standing->first->term, &change->at);
@@ -208,7 +209,7 @@ static bool refuse_unwritten(hf__change *change, const hf__record_claim *own, co
     int64_t     poll_ms = own != NULL ? hf__crowd_poll_ms(&change->record, own, &change->at) : 0;
     int64_t     lease_ms = request->claim->lease_ms;
     int64_t     next_ms = poll_ms > 0 ? MIN(poll_ms, lease_ms / RENEWALS_PER_LEASE) : lease_ms / RENEWALS_PER_LEASE;
-    bool        needless = own != NULL ? left_ms - next_ms > lease_ms / 2 : !request->queue;
+    bool        needless = own != NULL ? left_ms - next_ms > lease_ms / 2 : !request->attempt.queue;
     bool        quiet = renewal_is_overdue(change);
 
     if (!needless && !quiet)
@@ -244,7 +245,7 @@ static int admit(hf__change *change, hf__record_claim *own, hf__demand demand)
     }
     request->verdict.answer = HF_GRANTED;
     request->verdict.fence = own->ticket;
-    request->tries = hf__mark_tries_with(hf__record_mark(record), request->claim);
+    request->attempt.tries = hf__mark_tries_with(hf__record_mark(record), request->claim);
     return hf__mark_must_count(hf__record_mark(record), request->claim) ? write_mark(change, own) : HF_OK;
 }
 
@@ -258,7 +259,7 @@ static int clear_remains(hf__change *change)
         return HF_OK;
     if (own->state == HF__CLAIM_KEPT)
         return hf__fail(&request->err, HF_EUNREACHABLE, "the claim was released");
-    if (own->state == HF__CLAIM_BROKEN && request->place_until_us != 0)
+    if (own->state == HF__CLAIM_BROKEN && request->attempt.place_until_us != 0)
         return hf__fail(&request->err, HF_CANCELLED, "the claim was broken while it waited");
     remove_claim(change, own);
     return HF_OK;
@@ -285,7 +286,7 @@ static int attempt(hf__change *change)
         hf__answer_conflict(request, hf__record_claim_demand(standing.first));
         return HF_OK;
     }
-    if (standing.place > 0 && own == NULL && request->queue && keep_outside(change, &standing))
+    if (standing.place > 0 && own == NULL && request->attempt.queue && keep_outside(change, &standing))
         return HF_OK;
     if (standing.place > 0 && refuse_unwritten(change, own, &standing))
         return HF_OK;
@@ -299,14 +300,14 @@ static void release_claim(hf__change *change, hf__record_claim *own)
     const hf_request *request = change->request;
     bool              live = own->state == HF__CLAIM_LIVE;
 
-    if (own->state == HF__CLAIM_KEPT && request->keep_ms > 0)
+    if (own->state == HF__CLAIM_KEPT && request->release.keep_ms > 0)
         return;
     change->write = true;
-    if (live && own->held && request->keep_ms > 0) {
+    if (live && own->held && request->release.keep_ms > 0) {
         own->state = HF__CLAIM_KEPT;
         own->detached = false;
-        own->term = hf__term_new(request->keep_ms, &change->at);
-    } else if (live && request->to_shared) {
+        own->term = hf__term_new(request->release.keep_ms, &change->at);
+    } else if (live && request->release.to_shared) {
         own->mode = HF_MODE_SHARED;
     } else {
         remove_claim(change, own);
@@ -321,18 +322,18 @@ static int release(hf__change *change)
     const hf__record_claim *holder = own != NULL && own->state == HF__CLAIM_LIVE && own->held ? own : NULL;
     int                     status = HF_OK;
 
-    if (request->complete && holder != NULL)
+    if (request->release.complete && holder != NULL)
         status = write_mark(change, holder);
-    else if (!request->complete && request->try_end != HF_TRY_NONE)
+    else if (!request->release.complete && request->release.try_end != HF_TRY_NONE)
         status = end_try(change, holder);
-    if (request->complete)
+    if (request->release.complete)
         request->verdict.found = hf__mark_done_by(hf__record_mark(&change->record), request->claim);
     else
         request->verdict.found =
             own != NULL ? own->state == HF__CLAIM_LIVE || own->state == HF__CLAIM_KEPT : change->may_be_done;
     if (own != NULL)
         release_claim(change, own);
-    if (request->unanswered && change->record.envelope != NULL)
+    if (request->release.unanswered && change->record.envelope != NULL)
         change->write = true;
     return status;
 }
@@ -412,15 +413,15 @@ static int break_claims(hf__change *change)
     hf__record *record = &change->record;
     hf_id       id;
 
-    if (request->claim_hex != NULL && !hf__id_parse(&id, request->claim_hex))
+    if (request->breaking.claim_hex != NULL && !hf__id_parse(&id, request->breaking.claim_hex))
         return hf__fail(&request->err, HF_EINVALID, "invalid claim id");
-    if (request->forgets)
+    if (request->breaking.forgets)
         return forget(change, &id);
     if (change->may_be_done) /* a second break would hit the next holder */
         return hf__fail(&request->err, HF_EUNREACHABLE, "the reply to the break was lost; look who holds the name now");
     for (size_t i = record->count; i-- > 0;) {
         hf__record_claim *claim = &record->claims[i];
-        if (!is_to_break(claim, request->claim_hex != NULL ? &id : NULL))
+        if (!is_to_break(claim, request->breaking.claim_hex != NULL ? &id : NULL))
             continue;
         request->verdict.removed++;
         if (claim->state == HF__CLAIM_LIVE && !claim->detached)

@@ -8,7 +8,7 @@
 
 #define HF__RECORD_CAPS                                                                                                \
     (HF_CAP_LATE | HF_CAP_FIFO | HF_CAP_LEASED_PLACE | HF_CAP_FENCE | HF_CAP_KEEP | HF_CAP_SEMAPHORE | HF_CAP_RW |     \
-     HF_CAP_FAIR | HF_CAP_ONCE | HF_CAP_DETACH | HF_CAP_TRIES | HF_CAP_FORGET)
+     HF_CAP_FAIR | HF_CAP_ONCE | HF_CAP_DETACH)
 
 void hf__record_store_init(hf__record_store *store, const hf__record_backend *backend);
 

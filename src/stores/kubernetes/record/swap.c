@@ -75,7 +75,7 @@ static void end_turn(swap *s)
 static int64_t crowd_pause_ms(const swap *s)
 {
     int64_t now_us = hf__now_us(), write_ms = hf__ms_until(now_us, s->change.at.now_us);
-    bool    has_place = s->request->place_until_us > now_us;
+    bool    has_place = s->request->verb == HF_VERB_ATTEMPT && s->request->attempt.place_until_us > now_us;
 
     if (s->change.record.count < CROWD_CLAIMS)
         return 0;
@@ -277,16 +277,16 @@ static int run_attempt(swap *s)
     const hf_verdict *verdict = &s->request->verdict;
     int               status;
 
-    s->change.since_ms = claim->mark < 0 ? -claim->mark : 0;
+    s->change.since_ms = claim->cookie < 0 ? -claim->cookie : 0;
     if (!hf__fair_mutex_lock(&s->name->attempts, s->request->deadline_us))
         return time_out(s, "in this client's own queue");
     status = run(s);
     hf__fair_mutex_unlock(&s->name->attempts);
-    s->request->clock_ms = s->change.at.likely_us / HF_US_PER_MS;
+    s->request->attempt.clock_ms = s->change.at.likely_us / HF_US_PER_MS;
     if (status == HF_OK && verdict->answer == HF_REFUSED)
-        claim->mark = s->change.polls ? -s->change.since_ms : hf__after_ms(s->change.at.now_us, verdict->again_ms);
-    else if (status == HF_OK && claim->mark < 0)
-        claim->mark = 0;
+        claim->cookie = s->change.polls ? -s->change.since_ms : hf__after_ms(s->change.at.now_us, verdict->again_ms);
+    else if (status == HF_OK && claim->cookie < 0)
+        claim->cookie = 0;
     return status;
 }
 

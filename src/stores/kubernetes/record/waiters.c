@@ -212,7 +212,7 @@ void hf__record_watch(hf_store *base, hf_claim *claim, bool dozes)
     waiter           *w;
 
     (void)dozes;
-    if (claim->mark < 0) {
+    if (claim->cookie < 0) {
         hf__record_unwatch(base, claim);
         return;
     }
@@ -222,7 +222,7 @@ void hf__record_watch(hf_store *base, hf_claim *claim, bool dozes)
     if (name != NULL && w == NULL && (w = calloc(1, sizeof *w)) != NULL)
         DL_APPEND(name->waiters, w);
     if (w != NULL) {
-        *w = (waiter){w->prev, w->next, claim->id, hf__claim_demand(claim), claim->mark, ASLEEP};
+        *w = (waiter){w->prev, w->next, claim->id, hf__claim_demand(claim), claim->cookie, ASLEEP};
         if (!name->watched)
             start_watcher(store, name);
         wake_concerned(store, name, w);

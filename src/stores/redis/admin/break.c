@@ -35,7 +35,7 @@ static redisReply *run_script(const hf__admin *admin, const hf_id *id, const cha
     }
     hf__resp_script(&text, &hf__script_break, HF__ADMIN_KEYS + (with_last_key ? 1U : 0U), 6);
     hf__admin_keys(admin, &text, request->name, request->name_len);
-    if (with_last_key && !request->forgets)
+    if (with_last_key && !request->breaking.forgets)
         hf__admin_tombstone_key(admin, &text, request->name, request->name_len, id);
     else if (with_last_key)
         hf__admin_mark_key(admin, &text, request->name, request->name_len);
@@ -44,7 +44,7 @@ static redisReply *run_script(const hf__admin *admin, const hf_id *id, const cha
     hf__resp_number(&text, admin->config->fair_wait_ms);
     hf__resp_text(&text, admin->config->layout == HF__LAYOUT_PLAIN ? "any" : "");
     hf__resp_text(&text, admin->config->cluster ? "+" : "");
-    hf__resp_text(&text, request->forgets ? "forget" : seen);
+    hf__resp_text(&text, request->breaking.forgets ? "forget" : seen);
     return hf__admin_call_raw(admin, &hf__script_break, &text, status);
 }
 
@@ -61,7 +61,7 @@ static int parse_reply(const hf__admin *admin, const redisReply *reply)
 
     if (!is_well_formed(reply))
         return hf__reply_unexpected(admin->node->mux, &request->err);
-    if (request->forgets)
+    if (request->breaking.forgets)
         request->verdict.found = reply->element[0]->integer > 0;
     else
         request->verdict.removed = reply->element[0]->integer;
@@ -114,7 +114,7 @@ static int break_claims(const hf__admin *admin, const hf_id *id)
     if (reply != NULL)
         status = parse_reply(admin, reply);
     freeReplyObject(reply);
-    return status == HF_OK && denied && admin->request->forgets ? check_no_mark(admin) : status;
+    return status == HF_OK && denied && admin->request->breaking.forgets ? check_no_mark(admin) : status;
 }
 
 int hf__redis_break(const hf__admin *admin)
@@ -122,7 +122,7 @@ int hf__redis_break(const hf__admin *admin)
     hf_request *request = admin->request;
     hf_id       id;
 
-    if (request->claim_hex != NULL && !hf__id_parse(&id, request->claim_hex))
+    if (request->breaking.claim_hex != NULL && !hf__id_parse(&id, request->breaking.claim_hex))
         return hf__fail(&request->err, HF_EINVALID, "a claim's id is 32 hexadecimal digits, as the list shows it");
-    return break_claims(admin, request->claim_hex != NULL ? &id : NULL);
+    return break_claims(admin, request->breaking.claim_hex != NULL ? &id : NULL);
 }

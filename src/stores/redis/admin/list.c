@@ -195,7 +195,7 @@ static bool all_text(const redisReply *reply)
 static void make_pattern(search *s)
 {
     const hf_request *request = s->admin->request;
-    const char       *text = request->prefix != NULL ? request->prefix : "";
+    const char       *text = request->list.prefix != NULL ? request->list.prefix : "";
     size_t            len = MIN(strcspn(text, "{}%"), MATCH_TEXT_MAX);
     char             *at = stpcpy(s->pattern, lists_marks(s->admin) ? HF__ONCE_MARK ":*" : "*");
 

@@ -110,7 +110,7 @@ static void set_wait(hf__operation *op, int64_t left_ms, int listen_on)
 
     if (request->verdict.lease_ms > 0 && again_ms > place_ms / 3)
         again_ms = place_ms / 3;
-    if (request->queue &&
+    if (request->attempt.queue &&
         (hf__listener_unavailable(op->routed.node->listener) || no_publish || (plain && listen_on != 0))) {
         int64_t wait_ms = poll_ms(polls);
         again_ms = wait_ms < again_ms ? wait_ms : again_ms;
@@ -221,8 +221,8 @@ static void parse_marked(hf__operation *op, const redisReply *reply)
     mark.result_len = result->len;
     request->verdict.answer = HF_MARKED;
     write_cookie(op, 0);
-    request->unanswered = (hf__redis_cookie_read(request->claim) & HF__REDIS_COOKIE_REPEATED) != 0;
-    request->marked(request, &mark, digest, result->str);
+    request->attempt.unanswered = (hf__redis_cookie_read(request->claim) & HF__REDIS_COOKIE_REPEATED) != 0;
+    request->attempt.marked(request, &mark, digest, result->str);
     if (request->claim->fair)
         hf__fair_entries_remove(&op->store->fair_entries, &request->claim->id);
 }
@@ -231,7 +231,7 @@ void hf__attempt_fail_if_repeated(hf__operation *op)
 {
     hf_request *request = op->request;
     bool        is_forgotten =
-        request->verdict.answer == HF_CONFLICTED || (request->verdict.answer == HF_REFUSED && !request->queue);
+        request->verdict.answer == HF_CONFLICTED || (request->verdict.answer == HF_REFUSED && !request->attempt.queue);
     char address[160];
 
     if (op->routed.repeats == 0 || request->status != HF_OK || !is_forgotten)
@@ -255,11 +255,11 @@ void hf__attempt_parse_failure(hf__operation *op, const redisReply *reply)
 
     if (result == HF__RESULT_LATE && reply->elements >= 2) {
         hf__multiplexer_update_clock(op->routed.node->mux, hf__reply_number(reply->element[1], 0), op->sent_us);
-        request->late = true;
+        request->attempt.late = true;
         request->status =
             hf__fail(&request->err, HF_EUNREACHABLE,
                      "the attempt came too late by the server's clock (the network was slow, or the clock was set)");
-    } else if (result == HF__RESULT_TOMBSTONE && request->place_until_us != 0) {
+    } else if (result == HF__RESULT_TOMBSTONE && request->attempt.place_until_us != 0) {
         request->status = hf__fail(&request->err, HF_CANCELLED, "the claim was broken while it waited");
     } else if (result == HF__RESULT_TOMBSTONE) {
         request->status = hf__fail(&request->err, HF_EUNREACHABLE, "the claim was released");
@@ -274,7 +274,8 @@ static void tell_time(const hf__operation *op)
     int64_t now_us = hf__now_us() + hf__multiplexer_offset_us(op->routed.node->mux);
     int64_t fence = op->store->config.fence_plain_counter ? 0 : op->request->verdict.fence;
 
-    op->request->clock_ms = (fence > SERVER_TIME_US * HF_US_PER_MS ? MIN(now_us, fence) : now_us) / HF_US_PER_MS;
+    op->request->attempt.clock_ms =
+        (fence > SERVER_TIME_US * HF_US_PER_MS ? MIN(now_us, fence) : now_us) / HF_US_PER_MS;
 }
 
 static void on_reply(hf__operation *op, const redisReply *reply)
@@ -287,7 +288,7 @@ static void on_reply(hf__operation *op, const redisReply *reply)
         parse_grant(op, request->claim->lease_ms, reply);
     } else if (result == HF__RESULT_GRANTED && reply->elements >= 3) {
         parse_grant(op, hf__reply_number(reply->element[1], 0), reply->element[2]);
-        request->tries = reply->elements > 3 ? hf__reply_number(reply->element[3], 0) : 0;
+        request->attempt.tries = reply->elements > 3 ? hf__reply_number(reply->element[3], 0) : 0;
     } else if (result == HF__RESULT_MARKED && reply->elements >= 4 && request->claim->once != NULL) {
         parse_marked(op, reply);
     } else if (result == HF__RESULT_REFUSED) {
@@ -358,9 +359,9 @@ static void add_keep_and_note(hf__operation *op)
 
 static enum queue_mode queue_mode_of(const hf__operation *op)
 {
-    if (!op->request->queue)
+    if (!op->request->attempt.queue)
         return QUEUE_NO;
-    return op->request->yield ? QUEUE_YIELD : QUEUE_JOIN;
+    return op->request->attempt.yield ? QUEUE_YIELD : QUEUE_JOIN;
 }
 
 /* For a mutex. A client without notifications stays off the wake list. A claim that was refused before is already on
@@ -525,7 +526,7 @@ static bool yield_locally(hf__operation *op)
 {
     hf_request *request = op->request;
 
-    if (!request->yield || request->claim->kind == HF_KIND_SEMAPHORE ||
+    if (!request->attempt.yield || request->claim->kind == HF_KIND_SEMAPHORE ||
         !hf__listener_unavailable(op->routed.node->listener))
         return false;
     request->verdict = (hf_verdict){.answer = HF_REFUSED, .again_ms = poll_ms(0)};

@@ -37,9 +37,9 @@ bool hf__confirm_applies(const hf__redis *store, const hf_request *request)
     if (store->config.replicas == 0)
         return false;
     if (request->verb == HF_VERB_RENEW) /* the caller of hf_renew() drives its request, and the renewer does not */
-        return (request->driven || request->claim != NULL) && request->renewals[0].lease_ms > 0 &&
+        return (request->driven || request->claim != NULL) && request->renew.renewals[0].lease_ms > 0 &&
                (store->config.replicas > 0 || atomic_load(&store->has_met_replicas));
-    return request->verb == HF_VERB_ATTEMPT || request->verb == HF_VERB_DETACH || request->complete;
+    return request->verb == HF_VERB_ATTEMPT || request->verb == HF_VERB_DETACH || hf__request_completes(request);
 }
 
 bool hf__confirm_is_needed(const hf__operation *op)
@@ -97,7 +97,8 @@ static bool is_worth_recounting(const hf__confirm *confirm)
 {
     const hf_request *request = confirm->op->request;
 
-    return takes_census(confirm) && !confirm->has_waited && !(request->verb == HF_VERB_ATTEMPT && request->queue) &&
+    return takes_census(confirm) && !confirm->has_waited &&
+           !(request->verb == HF_VERB_ATTEMPT && request->attempt.queue) &&
            hf__ms_until(request->deadline_us, hf__now_us()) >= RECOUNT_MIN_MS;
 }
 
@@ -121,7 +122,7 @@ static const char *change_of(const hf_request *request)
         return request->verdict.answer == HF_MARKED ? "found marked" : "granted";
     if (request->verb == HF_VERB_RENEW)
         return "renewed";
-    return request->complete ? "marked done" : "detached";
+    return request->verb == HF_VERB_RELEASE ? "marked done" : "detached";
 }
 
 static const char *advice_of(const hf__confirm *confirm)
@@ -170,7 +171,7 @@ static void undo(hf__confirm *confirm)
     confirm->undo = (hf_request){.verb = HF_VERB_RELEASE,
                                  .deadline_us = request->deadline_us,
                                  .claim = request->claim,
-                                 .try_end = once != NULL && once->counted ? HF_TRY_UNUSED : HF_TRY_NONE,
+                                 .release.try_end = once != NULL && once->counted ? HF_TRY_UNUSED : HF_TRY_NONE,
                                  .done = undone,
                                  .owner = confirm};
     store->ops->begin(store, &confirm->undo);
@@ -180,9 +181,10 @@ static void give_up(hf__confirm *confirm)
 {
     const hf_request *request = confirm->op->request;
 
-    if (request->verdict.answer != HF_GRANTED || confirm->outcome.err.status == HF_EUNREACHABLE)
+    if (request->verb != HF_VERB_ATTEMPT || request->verdict.answer != HF_GRANTED ||
+        confirm->outcome.err.status == HF_EUNREACHABLE)
         fail(confirm, "a failover may lose it");
-    else if (request->queue) /* the caller retries, and a late release would remove its next grant */
+    else if (request->attempt.queue) /* the caller retries, and a late release would remove its next grant */
         fail(confirm, "released after the wait");
     else
         undo(confirm);

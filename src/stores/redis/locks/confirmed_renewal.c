@@ -20,7 +20,7 @@ static void part_done(hf_request *part)
 
     if (atomic_fetch_sub(&all->pending, 1) > 1)
         return;
-    for (size_t i = 0; i < whole->count && status == HF_OK; i++)
+    for (size_t i = 0; i < whole->renew.count && status == HF_OK; i++)
         if ((status = all->parts[i].status) != HF_OK)
             whole->err = all->parts[i].err;
     free(all);
@@ -30,7 +30,7 @@ static void part_done(hf_request *part)
 
 void hf__redis_renew_confirmed(hf__redis *store, hf_request *request)
 {
-    size_t   count = request->count;
+    size_t   count = request->renew.count;
     renewal *all = malloc(sizeof *all + count * sizeof all->parts[0]);
 
     request->store_data = NULL;
@@ -43,9 +43,9 @@ void hf__redis_renew_confirmed(hf__redis *store, hf_request *request)
     for (size_t i = 0; i < count; i++) {
         all->parts[i] = (hf_request){.verb = HF_VERB_RENEW,
                                      .deadline_us = request->deadline_us,
-                                     .claim = request->renewals[i].claim,
-                                     .renewals = &request->renewals[i],
-                                     .count = 1,
+                                     .claim = request->renew.renewals[i].claim,
+                                     .renew.renewals = &request->renew.renewals[i],
+                                     .renew.count = 1,
                                      .done = part_done,
                                      .owner = all};
         hf__redis_detach(store, &all->parts[i]);

@@ -18,7 +18,7 @@ static void on_reply(hf__operation *op, const redisReply *reply)
     request->verdict.lease_ms = left_ms < HF_LEASE_MAX_MS ? left_ms : HF_LEASE_MAX_MS;
     if (request->verb != HF_VERB_RENEW)
         return;
-    hf_renewal *renewal = request->renewals;
+    hf_renewal *renewal = request->renew.renewals;
     renewal->answer = left_ms == 0 ? HF_RENEWAL_GONE : renewal->lease_ms > 0 ? HF_RENEWAL_RENEWED : HF_RENEWAL_HELD;
 }
 
@@ -31,7 +31,7 @@ static void compose(hf__operation *op)
     const hf__renew_command *nested = hf__renew_command_of(op->store, claim);
 
     hf__operation_script(op, &hf__script_detach, nested->keys, nested->args + 4);
-    nested->write(&op->text, op->store, op->name, op->name_len, renews ? op->request->renewals : &renewal);
+    nested->write(&op->text, op->store, op->name, op->name_len, renews ? op->request->renew.renewals : &renewal);
     hf__resp_text(&op->text, nested->script->name);
     hf__resp_text(&op->text, detaches ? op->store->client_info.value.bytes : "");
     hf__resp_number(&op->text, renews);

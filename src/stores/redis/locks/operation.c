@@ -293,7 +293,7 @@ hf__command *hf__redis_client_info_due(hf__redis *store, int64_t now_us, int64_t
 static bool must_avoid_noscript(const hf__operation *op)
 {
     hf__multiplexer *mux = op->routed.node->mux;
-    bool             follows_loss = op->request->verb == HF_VERB_RELEASE && op->request->unanswered;
+    bool             follows_loss = op->request->verb == HF_VERB_RELEASE && op->request->release.unanswered;
 
     return (follows_loss || hf__multiplexer_round_trip_us(mux) >= FAR_US) && hf__multiplexer_first_use(mux, op->script);
 }

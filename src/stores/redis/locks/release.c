@@ -19,7 +19,7 @@ static void on_reply(hf__operation *op, const redisReply *reply)
     if (found != 0 && found != 1)
         request->status = hf__reply_unexpected(op->routed.node->mux, &request->err);
     /* An earlier copy may have removed the claim. A completion finds that out from its mark. */
-    request->verdict.found = found == 1 || (found == 0 && repeated && !request->complete);
+    request->verdict.found = found == 1 || (found == 0 && repeated && !request->release.complete);
 }
 
 /* Until when, on the node's clock, an attempt may still arrive; 0 if none can. The core does not know about attempts
@@ -27,7 +27,7 @@ static void on_reply(hf__operation *op, const redisReply *reply)
 static int64_t late_until_us(const hf__operation *op)
 {
     const hf_request *request = op->request;
-    int64_t           until_us = request->unanswered ? hf__operation_not_after(op) : 0, ours_us;
+    int64_t           until_us = request->release.unanswered ? hf__operation_not_after(op) : 0, ours_us;
 
     if ((hf__redis_cookie_read(request->claim) & HF__REDIS_COOKIE_REPEATED) == 0)
         return until_us;
@@ -42,18 +42,18 @@ static void add_common_args(hf__operation *op)
     const hf_request *request = op->request;
 
     hf__resp_number(&op->text, late_until_us(op));
-    hf__resp_number(&op->text, request->keep_ms > 0 ? request->keep_ms : 0);
+    hf__resp_number(&op->text, request->release.keep_ms > 0 ? request->release.keep_ms : 0);
 }
 
 static bool changes_mark(const hf_request *request)
 {
-    return request->complete || request->try_end != HF_TRY_NONE;
+    return request->release.complete || request->release.try_end != HF_TRY_NONE;
 }
 
 /* Whether a mutex's release can leave out its last keys and arguments. */
 static bool has_defaults(const hf__operation *op)
 {
-    return !changes_mark(op->request) && op->request->keep_ms <= 0 && late_until_us(op) == 0;
+    return !changes_mark(op->request) && op->request->release.keep_ms <= 0 && late_until_us(op) == 0;
 }
 
 /* An undo, and a release that changes the mark, run `script` inside another one that has more arguments. */
@@ -87,9 +87,12 @@ static void add_last_args(hf__operation *op, const hf__script *script)
     hf__resp_digest(&op->text, claim->once->digest);
     hf__resp_number(&op->text, claim->fence);
     hf__resp_number(&op->text, claim->once->keep_ms);
-    hf__client_info_write(&op->store->client_info, &op->text, "", request->note != NULL ? request->note : claim->note);
+    hf__client_info_write(&op->store->client_info, &op->text, "",
+                          request->release.note != NULL ? request->release.note : claim->note);
     hf__resp_bytes(&op->text, hf__mark_result(request), hf__mark_result_len(request));
-    hf__resp_text(&op->text, request->complete ? "done" : request->try_end == HF_TRY_FAILED ? "failed" : "unused");
+    hf__resp_text(&op->text, request->release.complete                   ? "done"
+                             : request->release.try_end == HF_TRY_FAILED ? "failed"
+                                                                         : "unused");
     hf__resp_number(&op->text, hf__operation_is_unconfirmed(op));
 }
 
@@ -131,7 +134,7 @@ static void compose_rw(hf__operation *op)
     hf__operation_channel(op, HF__CHANNEL_RW);
     hf__resp_text(&op->text, request->claim->mode == HF_MODE_EXCLUSIVE ? "1" : "0");
     add_common_args(op);
-    hf__resp_text(&op->text, request->to_shared ? "1" : "0");
+    hf__resp_text(&op->text, request->release.to_shared ? "1" : "0");
     hf__resp_number(&op->text, request->claim->lease_ms);
 }
 

@@ -260,7 +260,7 @@ static int64_t batch_deadline_us(const batch *b)
 /* The core renews nothing else meanwhile. In a cluster, the grants on other nodes need the second half of the time. */
 static void allow_overtime(batch *b)
 {
-    int64_t now_us = hf__now_us(), until_us = b->request->useful_until_us;
+    int64_t now_us = hf__now_us(), until_us = b->request->renew.useful_until_us;
 
     if (until_us <= b->request->deadline_us)
         return;
@@ -270,7 +270,7 @@ static void allow_overtime(batch *b)
 
 static batch *batch_new(hf__redis *store, hf_request *request, const atomic_int_least64_t *useful_until_us)
 {
-    size_t count = request->count;
+    size_t count = request->renew.count;
     batch *b = calloc(1, sizeof *b + count * sizeof b->items[0]);
 
     if (b == NULL)
@@ -285,7 +285,7 @@ static batch *batch_new(hf__redis *store, hf_request *request, const atomic_int_
     for (size_t i = 0; i < count; i++) {
         item *it = &b->items[i];
         it->batch = b;
-        it->renewal = &request->renewals[count - 1 - i];
+        it->renewal = &request->renew.renewals[count - 1 - i];
         it->renewal->answer = HF_RENEWAL_UNKNOWN;
         add_item(b, it);
     }
@@ -350,14 +350,15 @@ static bool send_all(batch *b)
 
 void hf__redis_renew(hf__redis *store, hf_request *request, const atomic_int_least64_t *useful_until_us)
 {
-    batch *b = request->count > 0 ? batch_new(store, request, useful_until_us) : NULL;
+    batch *b = request->renew.count > 0 ? batch_new(store, request, useful_until_us) : NULL;
 
     request->store_data = b;
     if (b != NULL && send_all(b))
         return;
     if (b != NULL)
         batch_free(b);
-    request->status = request->count > 0 ? hf__fail(&request->err, HF_EEXHAUSTED, "out of memory for renewals") : HF_OK;
+    request->status =
+        request->renew.count > 0 ? hf__fail(&request->err, HF_EEXHAUSTED, "out of memory for renewals") : HF_OK;
     hf__redis_complete(request, request->status, NULL);
 }
 

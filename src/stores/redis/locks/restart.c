@@ -20,7 +20,7 @@ void hf__restart_note_blocker(hf__operation *op, const redisReply *owner, int64_
     hf_claim *claim = op->request->claim;
     unsigned  id = 0;
 
-    if (!op->request->queue || op->store->config.is_redlock_server) /* there, a restarted server has no vote */
+    if (!op->request->attempt.queue || op->store->config.is_redlock_server) /* there, a restarted server has no vote */
         return;
     if (owner->type == REDIS_REPLY_STRING)
         HASH_VALUE(owner->str, owner->len, id);

@@ -172,8 +172,8 @@ static bool is_plain_release(const hf_request *request)
 {
     const hf_claim *claim = request->claim;
 
-    return claim->kind == HF_KIND_MUTEX && !claim->fair && claim->once == NULL && request->keep_ms <= 0 &&
-           !request->unanswered && (hf__redis_cookie_read(claim) & HF__REDIS_COOKIE_REPEATED) == 0;
+    return claim->kind == HF_KIND_MUTEX && !claim->fair && claim->once == NULL && request->release.keep_ms <= 0 &&
+           !request->release.unanswered && (hf__redis_cookie_read(claim) & HF__REDIS_COOKIE_REPEATED) == 0;
 }
 
 /* ---- both ---- */
@@ -182,7 +182,8 @@ static void pass_on(const hf_request *whole, hf_request *member)
 {
     if (whole->status != HF_OK)
         member->err = whole->err;
-    member->late = whole->late;
+    if (member->verb == HF_VERB_ATTEMPT)
+        member->attempt.late = whole->attempt.late;
     hf__request_set_unconfirmed(member, hf__request_is_unconfirmed(whole));
     hf__redis_complete(member, whole->status, NULL);
 }

@@ -74,7 +74,7 @@
 #define HF__DECIMAL_DIGITS 40
 #define HF__OWNER_TEXT 78 /* uuid ":" 40 digits, NUL */
 
-/* The reply to an attempt sets the cookie in claim->mark. It holds the channels that the waiter must listen on, and
+/* The reply to an attempt sets the claim's cookie. It holds the channels that the waiter must listen on, and
  * the value of hf__listener_event_count() from before the attempt was sent. */
 enum hf__listen_on {
     HF__LISTEN_OWN = 0,    /* only the client's own channel, which Holdfast's holders publish to */
@@ -109,12 +109,12 @@ static inline int64_t hf__redis_cookie_seen(int64_t cookie)
  * waiter may then see the cookie of either attempt, but never a torn value. */
 static inline int64_t hf__redis_cookie_read(const hf_claim *claim)
 {
-    return __atomic_load_n(&claim->mark, __ATOMIC_RELAXED);
+    return __atomic_load_n(&claim->cookie, __ATOMIC_RELAXED);
 }
 
 static inline void hf__redis_cookie_write(hf_claim *claim, int64_t cookie)
 {
-    __atomic_store_n(&claim->mark, cookie, __ATOMIC_RELAXED);
+    __atomic_store_n(&claim->cookie, cookie, __ATOMIC_RELAXED);
 }
 
 extern const char hf__digit_pairs[]; /* "00" to "99" */
@@ -164,7 +164,7 @@ size_t hf__layout_brackets(const char *name, size_t len);
  * at once, even if the claim is not watched yet, because the reply to its attempt may still be in flight. */
 bool hf__layout_own_channel(hf__buffer *buffer, const hf_id *client);
 
-/* Appends the Redisson channel that the claim's mark calls for. Sets *needed to false if there is none. */
+/* Appends the Redisson channel that the claim's cookie calls for. Sets *needed to false if there is none. */
 bool hf__layout_waiter_channel(hf__buffer *buffer, const char *key_prefix, bool cluster, const hf_id *client,
                                const hf_claim *claim, bool *needed);
 

@@ -113,7 +113,7 @@ static int64_t refused_again_ms(const hf__round *round, size_t agree, hf__redloc
         else if (round->votes[i] == HF__VOTE_GRANTED)
             times[count++] = 1;
     again_ms = hf__votes_soonest(times, count, servers);
-    if (again_ms > NO_EXPIRY_RETRY_MS && !round->original.queue)
+    if (again_ms > NO_EXPIRY_RETRY_MS && !round->original.attempt.queue)
         again_ms = NO_EXPIRY_RETRY_MS;
     if (agree >= hf__majority(servers)) {
         cookie->tries = 0;
@@ -168,7 +168,7 @@ static void undo(hf__round *round, uint16_t servers, uint16_t awaited)
 {
     hf__redlock      *store = round->quorum.store;
     const hf_request *request = round->quorum.request;
-    bool              last = !request->queue && request->status == HF_OK; /* the core sends no release */
+    bool              last = !request->attempt.queue && request->status == HF_OK; /* the core sends no release */
     int64_t           now_us = hf__now_us();
 
     for (size_t i = 0; i < store->count; i++) {
@@ -198,7 +198,7 @@ static void note_cookie(hf__round *round, hf__redlock_cookie cookie)
 static bool was_late(const hf__round *round)
 {
     for (size_t i = 0; i < round->quorum.store->count; i++)
-        if (round->votes[i] == HF__VOTE_FAILED && round->requests[i].request.late)
+        if (round->votes[i] == HF__VOTE_FAILED && round->requests[i].request.attempt.late)
             return true;
     return false;
 }
@@ -234,7 +234,7 @@ static bool conclude(hf__round *round, enum hf__outcome outcome, uint16_t *serve
         request->status = hf__fail(&request->err, HF_CANCELLED, "the claim was broken while it waited");
     else
         request->status = hf__round_no_quorum(round, "not granted", &request->err);
-    request->late = request->status != HF_OK && was_late(round);
+    request->attempt.late = request->status != HF_OK && was_late(round);
     note_cookie(round, cookie);
     *servers = to_undo(round, awaited);
     round->undo_left = 1; /* held by this thread until all undos have begun */
@@ -247,10 +247,10 @@ static void complete(hf__round *round, enum hf__outcome outcome)
 {
     hf__redlock *store = round->quorum.store;
 
-    if (round->original.queue && outcome == HF__OUTCOME_REFUSED)
+    if (round->original.attempt.queue && outcome == HF__OUTCOME_REFUSED)
         hf__redlock_waiters_refused(round, servers_with(round, HF__VOTE_REFUSED),
                                     servers_with(round, HF__VOTE_GRANTED));
-    else if (round->original.queue)
+    else if (round->original.attempt.queue)
         hf__redlock_waiters_end(store, &round->claim.id);
     hf__quorum_complete(&round->quorum);
 }
@@ -272,11 +272,11 @@ static void prepare_attempt(hf__round *round, size_t i)
 {
     hf__server_request *sub = hf__server_request_init(round, i, HF_VERB_ATTEMPT, attempt_done);
 
-    sub->request.queue = round->original.queue;
-    sub->request.yield = round->original.yield;
-    sub->request.place_until_us = round->original.place_until_us;
+    sub->request.attempt.queue = round->original.attempt.queue;
+    sub->request.attempt.yield = round->original.attempt.yield;
+    sub->request.attempt.place_until_us = round->original.attempt.place_until_us;
     sub->request.not_after_us = hf__server_not_after_us(sub->server, sub->request.deadline_us);
-    if (round->original.queue)
+    if (round->original.attempt.queue)
         hf__redlock_waiters_fill(round->quorum.store, &round->claim.id, i, &sub->claim);
 }
 
@@ -413,8 +413,8 @@ void hf__redlock_attempt(hf__redlock *store, hf_request *request)
     round->on_raised = on_raised;
     round->on_undone = on_undone;
     now_us = round->quorum.started_us;
-    if (request->queue && !hf__redlock_waiters_begin(store, request->claim))
-        round->original.queue = false; /* out of memory: the waiter polls */
+    if (request->attempt.queue && !hf__redlock_waiters_begin(store, request->claim))
+        round->original.attempt.queue = false; /* out of memory: the waiter polls */
     for (size_t i = 0; i < store->count; i++)
         if (hf__server_may_send(&store->servers[i], now_us))
             prepare_attempt(round, i);

@@ -28,14 +28,14 @@ static hf__undo undo_for(const hf__round *round, size_t i)
     const hf_request *request = &round->original;
     const hf_store   *base = &round->quorum.store->base;
     int64_t           started_us = round->quorum.started_us;
-    hf__undo          undo = {.to_shared = request->to_shared};
+    hf__undo          undo = {.to_shared = request->release.to_shared};
 
-    undo.expires_us = hf__after_ms(started_us, round->claim.lease_ms + request->keep_ms);
-    if (request->keep_ms > 0)
-        undo.keep_until_us = hf__after_ms(started_us, request->keep_ms);
+    undo.expires_us = hf__after_ms(started_us, round->claim.lease_ms + request->release.keep_ms);
+    if (request->release.keep_ms > 0)
+        undo.keep_until_us = hf__after_ms(started_us, request->release.keep_ms);
     if (round->cookie.unanswered & 1u << i)
         undo.unanswered_until_us = hf__after_ms(started_us, base->env->server_timeout_ms);
-    if (request->unanswered && request->not_after_us > undo.unanswered_until_us)
+    if (request->release.unanswered && request->not_after_us > undo.unanswered_until_us)
         undo.unanswered_until_us = request->not_after_us;
     return undo;
 }
@@ -127,11 +127,11 @@ static void prepare_release(hf__round *round, size_t i)
     hf_request         *request = &sub->request;
     hf__undo            undo = undo_for(round, i);
 
-    request->unanswered = undo.unanswered_until_us > 0;
-    if (request->unanswered)
+    request->release.unanswered = undo.unanswered_until_us > 0;
+    if (request->release.unanswered)
         request->not_after_us = hf__server_not_after_us(sub->server, undo.unanswered_until_us);
-    request->to_shared = undo.to_shared;
-    request->keep_ms = round->original.keep_ms;
+    request->release.to_shared = undo.to_shared;
+    request->release.keep_ms = round->original.release.keep_ms;
 }
 
 /* The servers that are silent and already have many requests pending. None if the others are no majority: the release

@@ -155,7 +155,7 @@ static void begin_join(hf__server *server, const hf_claim *claim, hf__renewed *e
     j->claim = *claim;
     j->claim.name = j->name;
     j->claim.note = "";
-    j->claim.mark = 0;
+    j->claim.cookie = 0;
     j->claim.lease_ms = lease_ms;
     j->server = server;
     j->entry = entry;
@@ -266,7 +266,7 @@ static void defer_rest(quorum_renewal *r)
     }
     if (r->majority_us != 0 && sample.answered > 0)
         hf__pace_note(&store->pace, &sample, store->base.env->server_timeout_ms);
-    for (hf_renewal *unsent = r->quorum.request->renewals; unsent < r->rows; unsent++)
+    for (hf_renewal *unsent = r->quorum.request->renew.renewals; unsent < r->rows; unsent++)
         unsent->answer = sample.answered > 0 ? HF_RENEWAL_DEFERRED : HF_RENEWAL_UNKNOWN;
 }
 
@@ -332,7 +332,7 @@ static void evaluate(quorum_renewal *r)
 
 static void discard_doubtful(server_batch *b)
 {
-    for (size_t row = 0; row < b->request.count; row++)
+    for (size_t row = 0; row < b->request.renew.count; row++)
         if (b->rows[row].answer != HF_RENEWAL_GONE &&
             hf__doubts_apply(b->server, &b->claims[row].id, b->parent->quorum.started_us))
             b->rows[row].answer = HF_RENEWAL_UNKNOWN;
@@ -379,13 +379,13 @@ static bool init_batch(quorum_renewal *r, size_t i)
         return false;
     for (size_t row = 0; row < r->count; row++) {
         b->claims[row] = *r->rows[row].claim;
-        b->claims[row].mark = 0;
+        b->claims[row].cookie = 0;
         b->rows[row] = r->rows[row];
         b->rows[row].claim = &b->claims[row];
     }
     b->request.verb = HF_VERB_RENEW;
-    b->request.renewals = b->rows;
-    b->request.count = r->count;
+    b->request.renew.renewals = b->rows;
+    b->request.renew.count = r->count;
     b->request.owner = b;
     b->request.done = batch_done;
     return true;
@@ -399,10 +399,10 @@ static quorum_renewal *renewal_new(hf__redlock *store, hf_request *request)
     if (r == NULL)
         return NULL;
     hf__quorum_init(&r->quorum, store, request, renewal_free);
-    r->count = MIN(request->count, hf__pace_limit(&store->pace));
-    r->rows = request->renewals + (request->count - r->count);
+    r->count = MIN(request->renew.count, hf__pace_limit(&store->pace));
+    r->rows = request->renew.renewals + (request->renew.count - r->count);
     r->deadline_us = request->deadline_us;
-    atomic_init(&r->useful_until_us, MAX(request->useful_until_us, request->deadline_us));
+    atomic_init(&r->useful_until_us, MAX(request->renew.useful_until_us, request->deadline_us));
     r->entries = calloc(r->count + 1, sizeof *r->entries);
     ok = r->entries != NULL;
     for (size_t i = 0; i < store->count; i++)
@@ -458,8 +458,8 @@ static void begin_all(quorum_renewal *r, bool driven)
 /* Whether a lease would outlast the time for which a restarted server does not vote. */
 static bool is_too_long(const hf__redlock *store, const hf_request *request)
 {
-    for (size_t row = 0; row < request->count && !store->durable; row++)
-        if (request->renewals[row].lease_ms > store->max_lease_ms)
+    for (size_t row = 0; row < request->renew.count && !store->durable; row++)
+        if (request->renew.renewals[row].lease_ms > store->max_lease_ms)
             return true;
     return false;
 }

@@ -50,7 +50,7 @@ static hf__server_release *release_new(hf__server *server, const hf_claim *claim
     release->claim = *claim;
     release->claim.name = release->name;
     release->claim.note = "";
-    release->claim.mark = 0;
+    release->claim.cookie = 0;
     return release;
 }
 
@@ -134,11 +134,11 @@ static void send_release(hf__server_release *release)
     request->deadline_us = hf__server_reply_deadline_us(release->server, now_us);
     if (release->round != NULL && release->round->original.deadline_us < request->deadline_us)
         request->deadline_us = release->round->original.deadline_us; /* still sent, but not awaited for longer */
-    request->unanswered = release->undo.unanswered_until_us > now_us;
-    if (request->unanswered)
+    request->release.unanswered = release->undo.unanswered_until_us > now_us;
+    if (request->release.unanswered)
         request->not_after_us = hf__server_not_after_us(release->server, release->undo.unanswered_until_us);
-    request->to_shared = release->undo.to_shared;
-    request->keep_ms = hf__ms_until(release->undo.keep_until_us, now_us);
+    request->release.to_shared = release->undo.to_shared;
+    request->release.keep_ms = hf__ms_until(release->undo.keep_until_us, now_us);
     request->done = release_done;
     request->owner = release;
     hf__server_on_sent(release->server, now_us);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* A claim's cookie: what the Redlock store keeps in hf_claim.mark. */
+/* What the Redlock store keeps in a claim's cookie. */
 #ifndef HF_STORES_REDLOCK_COOKIE_H
 #define HF_STORES_REDLOCK_COOKIE_H
 
@@ -15,7 +15,7 @@ typedef struct hf__redlock_cookie {
 
 static inline hf__redlock_cookie hf__redlock_cookie_read(const hf_claim *claim)
 {
-    uint64_t cookie = (uint64_t)__atomic_load_n(&claim->mark, __ATOMIC_RELAXED);
+    uint64_t cookie = (uint64_t)__atomic_load_n(&claim->cookie, __ATOMIC_RELAXED);
 
     return (hf__redlock_cookie){(uint16_t)cookie, (uint16_t)(cookie >> 16), (uint8_t)(cookie >> 32)};
 }
@@ -24,7 +24,7 @@ static inline void hf__redlock_cookie_write(hf_claim *claim, hf__redlock_cookie 
 {
     uint64_t bits = (uint64_t)cookie.tries << 32 | (uint64_t)cookie.unanswered << 16 | cookie.contacted;
 
-    __atomic_store_n(&claim->mark, (int64_t)bits, __ATOMIC_RELAXED);
+    __atomic_store_n(&claim->cookie, (int64_t)bits, __ATOMIC_RELAXED);
 }
 
 #endif

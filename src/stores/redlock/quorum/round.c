@@ -37,7 +37,7 @@ hf__round *hf__round_new(hf__redlock *store, hf_request *request, void (*evaluat
     round->original = *request;
     round->claim = *claim;
     round->claim.name = round->name;
-    round->claim.mark = 0;
+    round->claim.cookie = 0;
     round->cookie = hf__redlock_cookie_read(claim);
     hf__quorum_init(&round->quorum, store, request, round_free);
     round->quorum.decide = evaluate;

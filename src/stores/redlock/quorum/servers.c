@@ -207,7 +207,6 @@ int hf__servers_create(hf__redlock *store, const hf_url *url, hf_error *err)
         server->env.core = server;
         server->env.post = hf__redlock_waiters_post;
         server->env.post_claim = hf__redlock_waiters_post_claim;
-        server->env.post_grant = NULL; /* it would get the wrong `core` */
         atomic_init(&server->votes_from_us, HF_NEVER_US);
         atomic_init(&server->seen_generation, UINT64_MAX);
         status = hf__redlock_server_open(&server->redis, &urls.list[i], &server->env, store->loop, err);

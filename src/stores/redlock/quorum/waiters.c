@@ -80,7 +80,7 @@ void hf__redlock_waiters_fill(hf__redlock *store, const hf_id *claim, size_t ser
     pthread_mutex_lock(&store->mutex);
     waiter = find(store, claim);
     if (waiter != NULL)
-        server_claim->mark = waiter->cookies[server];
+        server_claim->cookie = waiter->cookies[server];
     pthread_mutex_unlock(&store->mutex);
 }
 
@@ -168,7 +168,7 @@ void hf__redlock_waiters_refused(hf__round *round, uint16_t refusers, uint16_t o
     if (waiter != NULL) {
         for (size_t i = 0; i < store->count; i++)
             if (refusers & 1u << i)
-                waiter->cookies[i] = round->requests[i].claim.mark;
+                waiter->cookies[i] = round->requests[i].claim.cookie;
         waiter->refusers = refusers;
         waiter->open = open;
         wakes = waiter->notified != 0 && count_notification(store, waiter, 0);
@@ -219,7 +219,7 @@ void hf__redlock_waiters_watch(hf__redlock *store, hf_claim *claim)
     for (size_t i = 0; i < store->count; i++) {
         if ((refusers & 1u << i) == 0)
             continue;
-        own.mark = cookies[i];
+        own.cookie = cookies[i];
         hf__redis_ops.watch(store->servers[i].redis, &own, false);
     }
 }

@@ -52,20 +52,35 @@ static void subject_text(const hf_request *request, char *text, size_t size)
     if (request->claim != NULL)
         claim_text(request->claim, text, size);
     else if (request->verb == HF_VERB_RENEW)
-        snprintf(text, size, "claims=%zu", request->count);
+        snprintf(text, size, "claims=%zu", request->renew.count);
     else if (request->name != NULL)
         hf__name_show(request->name, request->name_len, text, size);
     else
         snprintf(text, size, "*");
 }
 
-static size_t count_answers(const hf_request *request, int answer)
+static size_t count_answers(const hf_request *request, enum hf_renewal_answer answer)
 {
     size_t count = 0;
 
-    for (size_t i = 0; i < request->count; i++)
-        count += request->renewals[i].answer == answer;
+    for (size_t i = 0; i < request->renew.count; i++)
+        count += request->renew.renewals[i].answer == answer;
     return count;
+}
+
+static void attempt_text(const hf_request *request, char *text, size_t size)
+{
+    const hf_verdict *v = &request->verdict;
+
+    if (request->attempt.released)
+        snprintf(text, size, "granted and released");
+    else if (v->answer == HF_GRANTED)
+        snprintf(text, size, "granted fence=%" PRId64 " lease=%" PRId64 " votes=%d", v->fence, v->lease_ms, v->votes);
+    else if (v->answer == HF_MARKED)
+        snprintf(text, size, "marked");
+    else
+        snprintf(text, size, "%s place=%" PRId64 " again=%" PRId64, v->answer == HF_CONFLICTED ? "conflict" : "refused",
+                 v->place, v->again_ms);
 }
 
 static void reply_text(const hf_request *request, char *text, size_t size)
@@ -74,28 +89,21 @@ static void reply_text(const hf_request *request, char *text, size_t size)
 
     if (request->status != HF_OK)
         snprintf(text, size, "%s: %s", hf_status_name(request->status), request->err.text);
-    else if (request->released)
-        snprintf(text, size, "granted and released");
-    else if (request->verb == HF_VERB_ATTEMPT && v->answer == HF_GRANTED)
-        snprintf(text, size, "granted fence=%" PRId64 " lease=%" PRId64 " votes=%d", v->fence, v->lease_ms, v->votes);
-    else if (request->verb == HF_VERB_ATTEMPT && v->answer == HF_MARKED)
-        snprintf(text, size, "marked");
     else if (request->verb == HF_VERB_ATTEMPT)
-        snprintf(text, size, "%s place=%" PRId64 " again=%" PRId64, v->answer == HF_CONFLICTED ? "conflict" : "refused",
-                 v->place, v->again_ms);
+        attempt_text(request, text, size);
     else if (request->claim != NULL && !v->found)
         snprintf(text, size, "nothing there");
     else if (request->verb == HF_VERB_DETACH || request->verb == HF_VERB_ATTACH)
         snprintf(text, size, "held lease=%" PRId64, v->lease_ms);
-    else if (request->complete)
-        snprintf(text, size, "completed result=%zu", request->result_len);
+    else if (request->verb == HF_VERB_RELEASE && request->release.complete)
+        snprintf(text, size, "completed result=%zu", request->release.result_len);
     else if (request->verb == HF_VERB_RELEASE)
         snprintf(text, size, "released");
     else if (request->verb == HF_VERB_RENEW)
         snprintf(text, size, "renewed=%zu held=%zu gone=%zu unknown=%zu", count_answers(request, HF_RENEWAL_RENEWED),
                  count_answers(request, HF_RENEWAL_HELD), count_answers(request, HF_RENEWAL_GONE),
                  count_answers(request, HF_RENEWAL_UNKNOWN) + count_answers(request, HF_RENEWAL_DEFERRED));
-    else if (request->forgets && request->claim_hex != NULL)
+    else if (request->verb == HF_VERB_BREAK && request->breaking.forgets)
         snprintf(text, size, "%s", v->found ? "forgotten" : "not held");
     else if (request->verb == HF_VERB_BREAK)
         snprintf(text, size, "removed=%" PRId64, v->removed);

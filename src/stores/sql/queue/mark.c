@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/error.h"
+#include "base/request.h"
 #include "base/time/clock.h"
 
 enum { NAME, ID, DIGEST, DONE, TRIES, FENCE, LEFT_US, RESULT_LEN, HOLDER, RESULT = HF__SQL_MARK_COLUMNS };
@@ -77,7 +78,7 @@ int hf__sql_mark_status(const hf__sql_mark *mark, hf_error *err)
 void hf__sql_outcome_args(const hf_request *request, hf__sql_value args[HF__SQL_OUTCOME_ARGS])
 {
     const hf_claim *claim = request->claim;
-    bool            done = request->verb == HF_VERB_RELEASE && request->complete;
+    bool            done = hf__request_completes(request);
 
     args[0] = HF__BYTES(claim->name, claim->name_len);
     args[1] = HF__BYTES(claim->id.bytes, sizeof claim->id.bytes);

@@ -30,7 +30,7 @@ static hf__sql_bound end_of(hf__sql_bound prefix)
 
 void hf__sql_page_init(hf__sql_page *page, const hf_request *request)
 {
-    const char *prefix = request->prefix != NULL ? request->prefix : "";
+    const char *prefix = request->list.prefix != NULL ? request->list.prefix : "";
 
     *page = (hf__sql_page){.from.len = strnlen(prefix, HF_NAME_MAX)};
     memcpy(page->from.bytes, prefix, page->from.len);

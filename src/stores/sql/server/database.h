@@ -19,7 +19,7 @@
 
 #define HF__DB_CAPS                                                                                                    \
     (HF_CAP_LATE | HF_CAP_FIFO | HF_CAP_LEASED_PLACE | HF_CAP_FENCE | HF_CAP_KEEP | HF_CAP_SEMAPHORE | HF_CAP_RW |     \
-     HF_CAP_FAIR | HF_CAP_ONCE | HF_CAP_DETACH | HF_CAP_TRIES | HF_CAP_FORGET | HF_CAP_PREFIX)
+     HF_CAP_FAIR | HF_CAP_ONCE | HF_CAP_DETACH | HF_CAP_PREFIX)
 
 /* Connects, and checks or creates the tables. The caller has set base, driver, target, url, create and
  * connections. */

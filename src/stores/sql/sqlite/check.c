@@ -187,7 +187,7 @@ int hf__sqlite_check(hf__conn *conn, const hf__fifos *fifos, int64_t deadline_us
 void hf__sqlite_findings_deliver(const hf__sqlite_findings *findings, hf_request *request)
 {
     for (size_t i = 0; i < findings->count; i++) {
-        if (!request->finding(&findings->items[i], request->each_arg))
+        if (!request->check.finding(&findings->items[i], request->check.arg))
             return;
     }
 }

@@ -16,6 +16,7 @@
 
 #include "base/error.h"
 #include "base/id.h"
+#include "base/request.h"
 #include "base/threads/fair_mutex.h"
 #include "base/time/clock.h"
 #include "stores/sql/sqlite/check.h"
@@ -221,7 +222,7 @@ static void run_and_wake(sqlite_store *store, hf_request *request, hf__sqlite_op
     hf__sqlite_operation op = {.run = run, .request = request};
 
     request->status = run_operation(store, &op, hf__sqlite_group_takes(request));
-    if (request->status == HF_OK && request->verb == HF_VERB_RELEASE && request->complete && request->verdict.found)
+    if (request->status == HF_OK && hf__request_completes(request) && request->verdict.found)
         request->status = sync_completion(store, &op);
     if (op.wakes.count > 0)
         wake_and_reap(store, &op.wakes, name, len, request->deadline_us);
@@ -232,8 +233,8 @@ static void do_renew(sqlite_store *store, hf_request *request)
 {
     int tries = 0;
 
-    for (size_t i = 0; i < request->count; i++)
-        request->renewals[i].answer = HF_RENEWAL_UNKNOWN;
+    for (size_t i = 0; i < request->renew.count; i++)
+        request->renew.renewals[i].answer = HF_RENEWAL_UNKNOWN;
     request->status = lock_for(store, request);
     if (request->status != HF_OK)
         return;
@@ -496,8 +497,7 @@ const hf_store_ops hf__sqlite_ops = {
     .scheme = "sqlite",
     .size = sizeof(sqlite_store),
     .caps = HF_CAP_IN_CALL | HF_CAP_FIFO | HF_CAP_LEASED_PLACE | HF_CAP_FENCE | HF_CAP_KEEP | HF_CAP_SEMAPHORE |
-            HF_CAP_RW | HF_CAP_FAIR | HF_CAP_SAME_CLOCK | HF_CAP_ONCE | HF_CAP_DETACH | HF_CAP_TRIES | HF_CAP_FORGET |
-            HF_CAP_PREFIX,
+            HF_CAP_RW | HF_CAP_FAIR | HF_CAP_SAME_CLOCK | HF_CAP_ONCE | HF_CAP_DETACH | HF_CAP_PREFIX,
     .open = sqlite_open,
     .close = sqlite_close,
     .begin = sqlite_begin,

@@ -21,7 +21,8 @@ void hf__zk_break_start(hf__zk_op *op)
 {
     hf_id id;
 
-    if (op->request != NULL && op->request->claim_hex != NULL && !hf__id_parse(&id, op->request->claim_hex)) {
+    if (op->request != NULL && op->request->breaking.claim_hex != NULL &&
+        !hf__id_parse(&id, op->request->breaking.claim_hex)) {
         hf__zk_op_fail(op, HF_EINVALID, "invalid claim id");
     } else if (hf__zk_batch(op, 1, on_caught_up)) {
         hf__zk_barrier(op);
@@ -39,9 +40,9 @@ static void on_caught_up(hf__zk_op *op)
 
 static bool is_selected(const hf__zk_op *op, const hf__zk_entry *e)
 {
-    if (op->request->claim_hex == NULL)
+    if (op->request->breaking.claim_hex == NULL)
         return e->entry.held;
-    return strcasecmp(op->request->claim_hex, e->entry.claim) == 0;
+    return strcasecmp(op->request->breaking.claim_hex, e->entry.claim) == 0;
 }
 
 /* A claim with permits may briefly have a queue node too, and nodes of other libraries with one id may form several
@@ -134,7 +135,7 @@ static void forget(hf__zk_op *op, const char *grant)
 
 static void on_walked(hf__zk_op *op)
 {
-    if (op->request->forgets)
+    if (op->request->breaking.forgets)
         forget(op, find_grant(op));
     else
         break_claims(op);

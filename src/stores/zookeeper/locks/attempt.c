@@ -93,7 +93,7 @@ bool hf__zk_next_round(hf__zk_op *op)
 bool hf__zk_fail_if_broken(hf__zk_op *op)
 {
     bool broken = op->claim->node != NULL && op->claim->queued_generation == op->zk->generation &&
-                  op->request->place_until_us > hf__now_us();
+                  op->request->attempt.place_until_us > hf__now_us();
 
     hf__zk_claim_reset(op->claim);
     if (broken)
@@ -115,7 +115,7 @@ void hf__zk_grant(hf__zk_op *op)
         hf__zk_revocation_watch(op->zk, claim);
     }
     hf__zk_claim_extend(op->zk, claim, op->requested.lease_ms);
-    op->request->tries = claim->tries;
+    op->request->attempt.tries = claim->tries;
     verdict->answer = HF_GRANTED;
     verdict->fence = claim->fence;
     verdict->lease_ms = hf__zk_claim_left_ms(claim);

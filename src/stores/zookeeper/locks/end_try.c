@@ -35,7 +35,7 @@ static void on_written(hf__zk_op *op)
     hf__zk_mark_note_folders(op, rc);
     if ((rc == ZNONODE || rc == ZNODEEXISTS || rc == ZBADVERSION) && ++op->tries < ROUNDS_MAX)
         hf__zk_op_run(op);
-    else if (rc == ZBADVERSION && op->request->note != NULL)
+    else if (rc == ZBADVERSION && op->request->release.note != NULL)
         hf__zk_op_fail(op, HF_EUNREACHABLE, "other writers have kept a mark from getting its note");
     else
         release(op);

@@ -301,7 +301,7 @@ static void apply_decision(hf__zk_op *op, const hf__zk_call *children, const hf_
     default:
         break;
     }
-    if (op->request->queue) {
+    if (op->request->attempt.queue) {
         wait_behind(op, decision);
         return;
     }

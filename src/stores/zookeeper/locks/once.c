@@ -111,7 +111,7 @@ void hf__zk_once_created(hf__zk_op *op, const hf__zk_call *created)
 
     hf__zk_mark_note_folders(op, created->rc);
     if (created->rc == ZOK)
-        op->request->clock_ms = created->stat.mtime;
+        op->request->attempt.clock_ms = created->stat.mtime;
     if (created->rc == ZOK && hf__zk_sweep_is_due(&before->stat, &created->stat))
         hf__zk_sweep_start(op->zk);
 }
@@ -184,7 +184,7 @@ bool hf__zk_once_end_if_marked(hf__zk_op *op)
     bool            live = state == HF__ZK_MARK_LIVE;
 
     if (op->calls[op->count - 2].rc == ZOK)
-        op->request->clock_ms = op->calls[op->count - 2].stat.mtime;
+        op->request->attempt.clock_ms = op->calls[op->count - 2].stat.mtime;
     if (state == HF__ZK_MARK_INVALID) {
         withdraw_invalid(op);
         return true;

@@ -160,7 +160,7 @@ static bool format_kept_data(hf__zk_op *op)
     op->node_data = op->node_data != NULL ? op->node_data : malloc(HF__ZK_NODE_DATA_MAX);
     if (op->node_data == NULL)
         return false;
-    claim.lease_ms = op->request->keep_ms;
+    claim.lease_ms = op->request->release.keep_ms;
     op->node_data_len = hf__zk_node_data_write(op->zk->base.env, &claim, op->node_data);
     return true;
 }
@@ -174,7 +174,7 @@ static void keep(hf__zk_op *op)
         return;
     }
     claim->kept = true;
-    hf__zk_claim_set_lease(op->zk, claim, op->request->keep_ms);
+    hf__zk_claim_set_lease(op->zk, claim, op->request->release.keep_ms);
     if (!hf__zk_batch(op, claim->permit_count > 0 ? claim->permit_count : 1, on_kept))
         return;
     if (claim->permit_count == 0)
@@ -237,7 +237,7 @@ void hf__zk_release_start(hf__zk_op *op)
     if (op->claim != NULL)
         hf__zk_claim_unref(op->claim); /* the operation was restarted */
     op->claim = hf__zk_claim_ref(claim);
-    if (op->request->to_shared) {
+    if (op->request->release.to_shared) {
         if (claim->node == NULL)
             complete(op, false);
         else if (claim->mode == HF_MODE_SHARED && !claim->downgrading)
@@ -246,7 +246,7 @@ void hf__zk_release_start(hf__zk_op *op)
             downgrade(op);
         return;
     }
-    if (op->request->keep_ms > 0 && claim->held) {
+    if (op->request->release.keep_ms > 0 && claim->held) {
         keep(op);
         return;
     }

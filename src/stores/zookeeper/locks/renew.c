@@ -72,7 +72,7 @@ static size_t select_claims(hf__zk_op *op, batch *b)
     size_t calls = 0;
 
     for (size_t i = 0; i < b->count; i++) {
-        hf_renewal   *renewal = &op->request->renewals[i];
+        hf_renewal   *renewal = &op->request->renew.renewals[i];
         hf__zk_claim *claim = hf__zk_claim_find(op->zk, &renewal->claim->id);
         int           answer = local_answer(op->zk, claim);
         renewal->answer = answer >= 0 ? answer : HF_RENEWAL_UNKNOWN;
@@ -102,7 +102,7 @@ void hf__zk_renew_start(hf__zk_op *op)
         hf__zk_op_done(op);
         return;
     }
-    b = batch_new(op->request->count);
+    b = batch_new(op->request->renew.count);
     if (b == NULL) {
         hf__zk_op_fail(op, HF_EEXHAUSTED, "out of memory for a renewal");
         return;
@@ -173,7 +173,7 @@ static void on_checked(hf__zk_op *op)
         return;
     }
     for (size_t i = 0; i < b->count; i++) {
-        hf_renewal   *renewal = &op->request->renewals[i];
+        hf_renewal   *renewal = &op->request->renew.renewals[i];
         hf__zk_claim *claim = b->claims[i];
         if (claim == NULL)
             continue;

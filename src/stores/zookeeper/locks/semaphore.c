@@ -252,10 +252,10 @@ static void read_blockers(hf__zk_op *op, const hf__zk_decision *decision, char *
     bool          first = decision->answer == HF__ZK_HOLDS;
     char         *head = first ? NULL : hf__zk_join(claim->queue_dir, decision->head->name);
     char         *blocker = first ? strdup(claim->permit_dir) : hf__zk_join(claim->queue_dir, decision->blocker->name);
-    hf__zk_watch *watch = blocker != NULL && op->request->queue ? hf__zk_watch_get(op->zk, blocker) : NULL;
+    hf__zk_watch *watch = blocker != NULL && op->request->attempt.queue ? hf__zk_watch_get(op->zk, blocker) : NULL;
 
     op->place = first ? 0 : decision->place;
-    if (blocker == NULL || (!first && head == NULL) || (op->request->queue && watch == NULL)) {
+    if (blocker == NULL || (!first && head == NULL) || (op->request->attempt.queue && watch == NULL)) {
         hf__zk_op_fail(op, HF_EEXHAUSTED, "out of memory for a watch");
     } else if (hf__zk_batch(op, 3, step)) {
         if (claim->watch == watch)
@@ -333,7 +333,7 @@ static void on_blocker_read(hf__zk_op *op)
     if (withdraw_if_limit_differs(op))
         return;
     head_fits = !first && head.weight > 0 && fits(op, head.weight);
-    if (op->request->queue)
+    if (op->request->attempt.queue)
         hf__zk_refuse(op, op->place + (head_fits ? 0 : 1));
     else
         hf__zk_withdraw(op, NULL);

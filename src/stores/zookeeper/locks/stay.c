@@ -15,7 +15,8 @@ bool hf__zk_may_stay(const hf__zk_op *op)
 {
     const hf__zk_claim *claim = op->claim;
 
-    return op->request->may_stay && claim->watch != NULL && claim->node != NULL && !claim->held && !claim->in_doubt;
+    return op->request->attempt.may_stay && claim->watch != NULL && claim->node != NULL && !claim->held &&
+           !claim->in_doubt;
 }
 
 void hf__zk_stay(hf__zk_op *op, hf__zk_step *step)
@@ -42,7 +43,7 @@ bool hf__zk_stay_finish(hf__zk_op *op)
         return false;
     if (op->requested.once != NULL && hf__zk_once_end_if_marked(op))
         return true;
-    op->request->stayed = true;
+    op->request->attempt.stayed = true;
     hf__zk_refuse(op, 0);
     return true;
 }

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "base/request.h"
 #include "stores/zookeeper/session/call.h"
 #include "stores/zookeeper/session/claim.h"
 #include "stores/zookeeper/session/operation.h"
@@ -61,8 +62,8 @@ static void write_mark(hf__zk_op *op, hf__zk_change guard, int bucket_version, h
     hf_claim   requested = *op->request->claim;
     hf__buffer data = {0};
 
-    if (op->request->note != NULL)
-        requested.note = op->request->note;
+    if (hf__request_note(op->request) != NULL)
+        requested.note = hf__request_note(op->request);
     mark->info.holder.left_ms = mark->info.done || mark->info.tries > 0 ? hf__mark_lifetime_ms(op->request) : 0;
     mark->info.result_len = hf__mark_result_len(op->request);
     mark->result = hf__mark_result(op->request);
@@ -102,7 +103,7 @@ void hf__zk_mark_end_try(hf__zk_op *op, const char *node, int bucket_version, in
     const hf_request *request = op->request;
     hf__stored_mark   mark = {.info.tries = tries};
 
-    if (request->try_end == HF_TRY_FAILED)
+    if (request->release.try_end == HF_TRY_FAILED)
         mark.claim = request->claim->id;
     write_mark(op, (hf__zk_change){.type = HF__ZK_CHECK_OP, .path = node, .version = -1}, bucket_version, &mark);
 }

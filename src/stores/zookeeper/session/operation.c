@@ -32,7 +32,8 @@ void hf__zk_op_set_deadline(hf__zk_op *op, int64_t at_us)
 
 static int64_t first_deadline_us(const hf_request *request)
 {
-    return request->verb == HF_VERB_RENEW ? MAX(request->deadline_us, request->useful_until_us) : request->deadline_us;
+    return request->verb == HF_VERB_RENEW ? MAX(request->deadline_us, request->renew.useful_until_us)
+                                          : request->deadline_us;
 }
 
 void hf__zk_op_note_reply(hf__zk_op *op)
@@ -176,7 +177,8 @@ static bool claim_expired_in_flight(const hf__zk_op *op)
 {
     if (op->request == NULL || op->claim == NULL || !op->claim->dead)
         return false;
-    return op->request->verb == HF_VERB_ATTEMPT || op->request->to_shared;
+    return op->request->verb == HF_VERB_ATTEMPT ||
+           (op->request->verb == HF_VERB_RELEASE && op->request->release.to_shared);
 }
 
 /* Discards the pending result and restarts the operation. Parks it on `list`, unless that is NULL. */
@@ -294,7 +296,7 @@ static bool should_retry(const hf__zk_op *op, int rc)
         return false;
     if (request == NULL || op->zk->closing || hf__now_us() >= op->until_us)
         return false;
-    return request->verb == HF_VERB_RENEW || (request->verb == HF_VERB_ATTEMPT && !request->queue);
+    return request->verb == HF_VERB_RENEW || (request->verb == HF_VERB_ATTEMPT && !request->attempt.queue);
 }
 
 static void fail_over_quota(hf__zk_op *op)

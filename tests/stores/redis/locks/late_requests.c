@@ -82,7 +82,7 @@ static void hold_back(party *p, const hf_request *request)
     assert_true(copies > 0);
     pthread_join(s.thread, NULL);
     if (request->verb == HF_VERB_RENEW) {
-        assert_int_equal(request->renewals[0].answer, HF_RENEWAL_UNKNOWN);
+        assert_int_equal(request->renew.renewals[0].answer, HF_RENEWAL_UNKNOWN);
     } else {
         assert_int_equal(s.request.status, HF_EUNREACHABLE);
         assert_true(s.request.err.text[0] != '\0');
@@ -140,7 +140,7 @@ static void scenario_end(scenario *s)
 
 static bool release_unanswered(party *p, hf_claim *claim)
 {
-    hf_request request = {.verb = HF_VERB_RELEASE, .claim = claim, .unanswered = true};
+    hf_request request = {.verb = HF_VERB_RELEASE, .claim = claim, .release.unanswered = true};
 
     request.deadline_us = hf__after_ms(hf__now_us(), 20000); /* no earlier than the attempt's deadline */
     party_request(p, &request);
@@ -153,7 +153,7 @@ static bool release_unanswered(party *p, hf_claim *claim)
 static void attempt_after_its_release(const suite_kind *kind)
 {
     scenario   s = scenario_begin(kind);
-    hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = &s.one, .queue = true};
+    hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = &s.one, .attempt.queue = true};
 
     hold_back(s.a, &request);
     assert_holds(s.b, "the-late-name", 0, 0);
@@ -167,7 +167,7 @@ static void attempt_after_its_release(const suite_kind *kind)
 static void attempt_after_a_release_that_found_nothing(const suite_kind *kind)
 {
     scenario   s = scenario_begin(kind);
-    hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = &s.one, .queue = true};
+    hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = &s.one, .attempt.queue = true};
 
     hold_back(s.a, &request);
     assert_false(release_unanswered(s.a, &s.one));
@@ -180,7 +180,7 @@ static void attempt_after_a_release_that_found_nothing(const suite_kind *kind)
 static void attempt_during_its_grant(const suite_kind *kind)
 {
     scenario   s = scenario_begin(kind);
-    hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = &s.one, .queue = true};
+    hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = &s.one, .attempt.queue = true};
 
     hold_back(s.a, &request);
     int64_t fence = must_grant(s.a, &s.one);
@@ -197,7 +197,7 @@ static void attempt_of_a_waiter_that_gave_up(const suite_kind *kind)
 {
     scenario   s = scenario_begin(kind);
     hf_claim   holder = claim_first(kind, "the-late-name");
-    hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = &s.one, .queue = true};
+    hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = &s.one, .attempt.queue = true};
 
     s.one.mode = kind->second_mode;
     must_grant(s.b, &holder);
@@ -214,7 +214,7 @@ static void attempt_of_a_waiter_that_gave_up(const suite_kind *kind)
 static void attempt_after_its_deadline(const suite_kind *kind)
 {
     scenario   s = scenario_begin(kind);
-    hf_request late = {.verb = HF_VERB_ATTEMPT, .claim = &s.one, .queue = true};
+    hf_request late = {.verb = HF_VERB_ATTEMPT, .claim = &s.one, .attempt.queue = true};
     proxy_rule fault = {.way = PROXY_UP, .what = PROXY_HOLD, .match = "the-late-name", .times = 1};
     int        rule = proxy_add(server_proxy, &fault);
 
@@ -236,7 +236,7 @@ static void renewal_after_the_release(const suite_kind *kind)
 {
     scenario   s = scenario_begin(kind);
     hf_renewal renewal = {.claim = &s.one, .lease_ms = LONG_MS, .answer = 77};
-    hf_request request = {.verb = HF_VERB_RENEW, .renewals = &renewal, .count = 1};
+    hf_request request = {.verb = HF_VERB_RENEW, .renew.renewals = &renewal, .renew.count = 1};
 
     must_grant(s.a, &s.one);
     hold_back(s.a, &request);

@@ -57,7 +57,7 @@ static hf_claim claim_rw(const char *name, int mode)
 /* An attempt that may fail. */
 static hf_request try_attempt(party *p, hf_claim *claim)
 {
-    hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = claim, .queue = true};
+    hf_request request = {.verb = HF_VERB_ATTEMPT, .claim = claim, .attempt.queue = true};
 
     party_request(p, &request);
     return request;

@@ -496,7 +496,7 @@ static void an_unanswered_subscribe_makes_waiters_poll(void **state)
     fixture_reset_posts(&f);
     hf__listener_watch(f.listener, &a, false, 0);
     assert_int_equal(fixture_posts(&f), 1);
-    a.mark = hf__redis_cookie_make(HF__LISTEN_OWN, hf__listener_event_count(f.listener), 0);
+    a.cookie = hf__redis_cookie_make(HF__LISTEN_OWN, hf__listener_event_count(f.listener), 0);
     hf__listener_watch(f.listener, &a, false, 0);
     assert_int_equal(fixture_posts(&f), 1);
     proxy_clear(f.proxy);

@@ -184,7 +184,7 @@ hf_claim claim_refused(const fixture *f, const char *name, enum hf__listen_on li
     hf_claim claim = {.name = name, .name_len = strlen(name), .mode = HF_MODE_EXCLUSIVE};
 
     assert_true(hf__id_random(&claim.id));
-    claim.mark = hf__redis_cookie_make(listen_on, hf__listener_event_count(f->listener), 0);
+    claim.cookie = hf__redis_cookie_make(listen_on, hf__listener_event_count(f->listener), 0);
     return claim;
 }
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The cookie in hf_claim.mark packs the claim's ticket, whether the queue was empty when it joined, and the connection
+ * A claim's cookie packs its ticket, whether the queue was empty when it joined, and the connection
  * that holds its named lock. HF__COOKIE_DOUBT means that an attempt was sent twice, so a copy may still
  * arrive after the release.
  */
@@ -48,7 +48,7 @@ static inline bool hf__db_takes_named_locks(const hf__db *db, const hf__db_conn 
  * closed connection holds none. */
 static inline int hf__db_conn_of(const hf__db *db, const hf_claim *claim)
 {
-    int number = db->named_locks && !claim->detached ? hf__cookie_conn(claim->mark) : HF__POOL_ANY;
+    int number = db->named_locks && !claim->detached ? hf__cookie_conn(claim->cookie) : HF__POOL_ANY;
 
     return number != HF__POOL_ANY && db->pool.conns[number].open ? number : HF__POOL_ANY;
 }

@@ -13,7 +13,7 @@
 void hf__group_key_row(const hf__db_group *group, size_t index, hf__batch *rows)
 {
     const hf_claim *claim = group->requests[index]->claim;
-    int64_t         ticket = hf__cookie_ticket(claim->mark);
+    int64_t         ticket = hf__cookie_ticket(claim->cookie);
     hf__sql_value   row[] = {HF__NUMBER((int64_t)index), HF__BYTES(claim->name, claim->name_len), HF__NUMBER(ticket),
                              HF__BYTES(claim->id.bytes, sizeof claim->id.bytes),
                              HF__NUMBER(hf__after_ms(0, claim->lease_ms))};
@@ -26,7 +26,7 @@ void hf__group_outcome_row(const hf__db_group *group, size_t index, hf__batch *r
     enum { OUTCOME = 3 };
     const hf_request *request = group->requests[index];
     hf__sql_value     row[OUTCOME + HF__SQL_OUTCOME_ARGS] = {HF__NUMBER((int64_t)index),
-                                                             HF__NUMBER(hf__cookie_ticket(request->claim->mark)),
+                                                             HF__NUMBER(hf__cookie_ticket(request->claim->cookie)),
                                                              HF__NUMBER(request->claim->once->tries)};
 
     hf__sql_outcome_args(request, row + OUTCOME);

@@ -69,7 +69,7 @@ static void claim_row(const hf__db_group *group, size_t index, hf__batch *rows)
         HF__NUMBER(hf__after_ms(0, claim->lease_ms)),
         HF__TEXT(hf__claim_note(claim, group->db->base.env)),
         HF__NUMBER(request->not_after_us > 0 ? request->not_after_us : INT64_MAX),
-        HF__NUMBER(request->queue),
+        HF__NUMBER(request->attempt.queue),
         HF__TEXT(named_lock),
     };
     hf__batch_add_row(rows, row, sizeof row / sizeof row[0]);
@@ -80,7 +80,7 @@ static hf__members new_claims(const hf__db_group *group)
     hf__members members = 0;
 
     for (size_t i = 0; i < group->count; i++)
-        members |= group->requests[i]->claim->mark == 0 ? hf__member(i) : 0;
+        members |= group->requests[i]->claim->cookie == 0 ? hf__member(i) : 0;
     return members;
 }
 
@@ -122,7 +122,8 @@ static hf__members stale_places(const hf__db_group *group)
     for (size_t i = 0; i < group->count; i++) {
         const hf_request *request = group->requests[i];
         int64_t           lease_ms = request->claim->lease_ms;
-        members |= hf__ms_until(request->place_until_us, hf__now_us()) < lease_ms - lease_ms / 12 ? hf__member(i) : 0;
+        members |=
+            hf__ms_until(request->attempt.place_until_us, hf__now_us()) < lease_ms - lease_ms / 12 ? hf__member(i) : 0;
     }
     return members;
 }
@@ -246,11 +247,11 @@ static void pass_on_first_place(hf__db_group *group, size_t index)
 {
     const hf_claim *claim = group->requests[index]->claim;
 
-    if (claim->kind != HF_KIND_SEMAPHORE || claim->mark == 0)
+    if (claim->kind != HF_KIND_SEMAPHORE || claim->cookie == 0)
         return;
     hf__group_unlock_later(group, index, hf__db_conn_of(group->db, claim));
     hf__db_waiters_wake(&group->db->waiters, group->db->base.env, claim->name, claim->name_len,
-                        hf__cookie_ticket(claim->mark));
+                        hf__cookie_ticket(claim->cookie));
 }
 
 static void settle_member(hf__db_group *group, size_t index, group_reply *read)
@@ -279,7 +280,7 @@ static void answer_marked(hf__db_group *group, size_t index, const hf__db_sighti
     if (!removed)
         return;
     hf__db_waiters_remove(&group->db->waiters, group->db->base.env, &request->claim->id);
-    request->claim->mark = 0;
+    request->claim->cookie = 0;
     hf__answer_marked(request, seen->mark.found);
     hf__group_settle(group, index, HF_OK);
 }
@@ -350,7 +351,7 @@ void hf__group_attempt(hf__db_group *group)
         seen->started_us = read->started_us;
         seen->wake_count = wake_count;
         seen->conn = group->conn->number;
-        if (!complete && group->requests[i]->claim->mark == 0)
+        if (!complete && group->requests[i]->claim->cookie == 0)
             hf__group_unlock_later(group, i, group->conn->number);
         if (complete && seen->entered)
             pass_on_first_place(group, i);

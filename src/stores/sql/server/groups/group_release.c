@@ -22,10 +22,10 @@ bool hf__group_takes_release(const hf_request *request)
 {
     const hf_claim *claim = request->claim;
 
-    if (request->unanswered || hf__cookie_in_doubt(claim->mark) || claim->mark == 0 || claim->detached)
+    if (request->release.unanswered || hf__cookie_in_doubt(claim->cookie) || claim->cookie == 0 || claim->detached)
         return false;
-    return request->try_end == HF_TRY_NONE && !request->to_shared && request->keep_ms <= 0 &&
-           request->result_len <= RESULT_MOST && request->note == NULL;
+    return request->release.try_end == HF_TRY_NONE && !request->release.to_shared && request->release.keep_ms <= 0 &&
+           request->release.result_len <= RESULT_MOST && request->release.note == NULL;
 }
 
 static void unlock_row(const hf__db_group *group, size_t index, hf__batch *rows)
@@ -47,14 +47,14 @@ static hf__members locked_here(const hf__db_group *group)
  * cost the server far less than those for a set. */
 static bool is_plain(const hf__db_group *group)
 {
-    return group->count == 1 && group->db->named_locks && !group->requests[0]->complete;
+    return group->count == 1 && group->db->named_locks && !group->requests[0]->release.complete;
 }
 
 /* If the row is locked, the batch fails at once. */
 static void add_plain_delete(hf__db_group *group)
 {
     const hf_claim *claim = group->requests[0]->claim;
-    hf__sql_value   args[] = {HF__BYTES(claim->name, claim->name_len), HF__NUMBER(hf__cookie_ticket(claim->mark)),
+    hf__sql_value   args[] = {HF__BYTES(claim->name, claim->name_len), HF__NUMBER(hf__cookie_ticket(claim->cookie)),
                               HF__BYTES(claim->id.bytes, sizeof claim->id.bytes)};
 
     hf__batch_add(&group->batch, HF__DB_BEGIN, NULL, 0);
@@ -68,7 +68,7 @@ static void add_set_delete(hf__db_group *group)
     hf__members all = hf__group_all(group);
 
     hf__batch_add(&group->batch, HF__DB_BEGIN_GROUP, NULL, 0);
-    if (group->requests[0]->complete)
+    if (group->requests[0]->release.complete)
         hf__group_add(group, HF__DB_SET_COMPLETE, all, hf__group_outcome_row);
     else
         hf__group_add(group, HF__DB_SET_DELETE, all, hf__group_key_row);

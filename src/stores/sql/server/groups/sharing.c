@@ -128,7 +128,7 @@ static member *first_to_send(const hf__db *db)
 /* Requests that need the table of marks form groups of their own, because only they fail without it. */
 static bool needs_marks(const hf_request *request)
 {
-    return request->verb == HF_VERB_RELEASE ? request->complete : request->claim->once != NULL;
+    return request->verb == HF_VERB_RELEASE ? request->release.complete : request->claim->once != NULL;
 }
 
 /* A group ends at its earliest deadline. That must cost no member much of its time, and never more than half. */

@@ -85,7 +85,7 @@ static void discard_rows(void *arg)
 /* The claim has a ticket, but has never been refused. So it is granted, perhaps as a plain mutex (contract 30). */
 static bool is_granted_before(const attempt_state *op)
 {
-    return op->claim->mark != 0 && op->request->place_until_us == 0;
+    return op->claim->cookie != 0 && op->request->attempt.place_until_us == 0;
 }
 
 /* Runs the batch, and reads the mark last: a predecessor that has left the queue has written it by then. */
@@ -249,8 +249,8 @@ static int renew(attempt_state *op, const hf__place *place, bool enters)
 static void grant_entered(attempt_state *op)
 {
     op->request->verdict = (hf_verdict){
-        .answer = HF_GRANTED, .fence = hf__cookie_ticket(op->claim->mark), .lease_ms = op->claim->lease_ms};
-    op->request->tries = hf__mark_tries_with(op->mark.found, op->claim);
+        .answer = HF_GRANTED, .fence = hf__cookie_ticket(op->claim->cookie), .lease_ms = op->claim->lease_ms};
+    op->request->attempt.tries = hf__mark_tries_with(op->mark.found, op->claim);
 }
 
 /* Renews the claim on the condition that it fits, without reading the queue. This is the shortcut of a woken waiter.
@@ -437,11 +437,11 @@ static next_step decide_absent(attempt_state *op)
         return DONE;
     }
     if (request->not_after_us > 0 && op->q.now_us > request->not_after_us) {
-        op->request->late = true;
+        op->request->attempt.late = true;
         fail(op, HF_EUNREACHABLE, "the attempt reached the database after its deadline");
         return FAILED;
     }
-    if (request->queue || (fits && op->rounds == 0))
+    if (request->attempt.queue || (fits && op->rounds == 0))
         return JOIN_AGAIN; /* the blockers have left meanwhile; a no-wait claim retries only once */
     refuse(op, NULL);
     return DONE;
@@ -491,20 +491,20 @@ static next_step decide_present(attempt_state *op, hf__place *place)
         return op->missed && op->conn != NULL && op->rounds + 2 < ROUNDS_MAX ? READ_AGAIN : DONE;
     }
     op->request->verdict = (hf_verdict){.answer = HF_GRANTED, .fence = place->ticket, .lease_ms = left_ms};
-    op->request->tries = hf__mark_tries_with(op->mark.found, op->claim);
+    op->request->attempt.tries = hf__mark_tries_with(op->mark.found, op->claim);
     return DONE;
 }
 
 static void set_cookie(attempt_state *op, const hf__place *place)
 {
     if (place == NULL)
-        op->claim->mark = 0;
+        op->claim->cookie = 0;
     else if (op->fresh)
-        op->claim->mark = hf__cookie(place->ticket, is_alone(op), op->number);
-    else if (hf__cookie_ticket(op->claim->mark) != place->ticket)
-        op->claim->mark = hf__cookie(place->ticket, false, HF__POOL_ANY); /* connection unknown */
+        op->claim->cookie = hf__cookie(place->ticket, is_alone(op), op->number);
+    else if (hf__cookie_ticket(op->claim->cookie) != place->ticket)
+        op->claim->cookie = hf__cookie(place->ticket, false, HF__POOL_ANY); /* connection unknown */
     if (place != NULL && op->doubt)
-        op->claim->mark |= HF__COOKIE_DOUBT;
+        op->claim->cookie |= HF__COOKIE_DOUBT;
 }
 
 static next_step decide(attempt_state *op)
@@ -515,7 +515,8 @@ static next_step decide(attempt_state *op)
         set_cookie(op, place);
         return DONE; /* see answer_marked() */
     }
-    if (op->q.tombstone && (op->request->place_until_us != 0 || op->fresh)) { /* a break may follow the join at once */
+    if (op->q.tombstone &&
+        (op->request->attempt.place_until_us != 0 || op->fresh)) { /* a break may follow the join at once */
         fail(op, HF_CANCELLED, "the claim was broken while it waited");
         return FAILED;
     }
@@ -554,11 +555,11 @@ static bool decide_stay(attempt_state *op)
     const hf__db_stay *stay = &op->stay;
     int64_t            ms = MIN(hf__ms_until(stay->first_end_us, stay->now_us) + 1, op->claim->lease_ms / 3);
 
-    op->request->may_stay = false;
+    op->request->attempt.may_stay = false;
     if (!hf__db_stay_is_blocked(stay) || is_stale(op, stay->own_end_us - stay->now_us) || is_marked(op))
         return false;
     prolong_quiet(op, ms);
-    op->request->stayed = true;
+    op->request->attempt.stayed = true;
     op->request->verdict = (hf_verdict){.answer = HF_REFUSED,
                                         .lease_ms = hf__ms_until(stay->own_end_us, stay->now_us),
                                         .again_ms = MAX(on_a_tick(op, ms), 1)};
@@ -570,7 +571,7 @@ static bool try_stay(attempt_state *op)
     if (!hf__db_stay_begin(op->db, op->request, &op->stay))
         return false;
     hf__batch_clear(&op->batch);
-    add_renew(op, hf__cookie_ticket(op->claim->mark), false);
+    add_renew(op, hf__cookie_ticket(op->claim->cookie), false);
     hf__db_stay_add(&op->batch, &op->stay, op->claim, 0);
     return round_trip(op, &(hf__reply){.changed = NULL}) && decide_stay(op);
 }
@@ -580,7 +581,7 @@ bool hf__db_was_woken(hf__db *db, const hf_claim *claim)
     hf__db_waiter *waiter;
     bool           woken;
 
-    if (claim->mark == 0 || claim->kind == HF_KIND_SEMAPHORE)
+    if (claim->cookie == 0 || claim->kind == HF_KIND_SEMAPHORE)
         return false;
     pthread_mutex_lock(&db->waiters.mutex);
     waiter = hf__db_waiters_find(&db->waiters, &claim->id);
@@ -602,14 +603,14 @@ static bool has_lost_its_place(attempt_state *op)
     bool lost = hf__queue_find(&op->q.queue, &op->claim->id) == NULL && !op->q.tombstone;
 
     if (lost && !op->doubt)
-        op->claim->mark = 0;
+        op->claim->cookie = 0;
     return lost;
 }
 
 /* Repeats the attempt while the queue changes under it, up to ROUNDS_MAX times. */
 static next_step try_rounds(attempt_state *op)
 {
-    next_step step = op->claim->mark != 0 ? READ_AGAIN : JOIN_AGAIN;
+    next_step step = op->claim->cookie != 0 ? READ_AGAIN : JOIN_AGAIN;
     int64_t   last;
 
     if (step == JOIN_AGAIN && op->claim->once == NULL && hf__db_may_be_uncontended(op->db, op->claim, &last)) {
@@ -617,7 +618,7 @@ static next_step try_rounds(attempt_state *op)
         op->status = hf__db_uncontended_join(op->db, op->conn, &op->batch, op->request, last, &granted);
         op->doubt = op->doubt || op->conn->in_doubt;
         if (granted && op->doubt)
-            op->claim->mark |= HF__COOKIE_DOUBT;
+            op->claim->cookie |= HF__COOKIE_DOUBT;
         if (op->status != HF_OK || granted)
             return op->status == HF_OK ? DONE : FAILED;
     }
@@ -626,7 +627,7 @@ static next_step try_rounds(attempt_state *op)
     if ((op->woken || only_counts(op)) && (try_enter(op) || op->status != HF_OK))
         return op->status == HF_OK ? DONE : FAILED;
     for (; op->rounds < ROUNDS_MAX && step > FAILED; op->rounds++) {
-        if (step == READ_AGAIN && read_ahead(op, hf__cookie_ticket(op->claim->mark)) && has_lost_its_place(op))
+        if (step == READ_AGAIN && read_ahead(op, hf__cookie_ticket(op->claim->cookie)) && has_lost_its_place(op))
             step = JOIN_AGAIN;
         if (op->status == HF_OK && step == JOIN_AGAIN)
             join(op);
@@ -653,13 +654,13 @@ static void try_rounds_with_marks(attempt_state *op)
 static int answer_marked(attempt_state *op)
 {
     hf_request release = {.verb = HF_VERB_RELEASE, .claim = op->claim, .deadline_us = op->request->deadline_us};
-    int        status = op->claim->mark != 0 ? hf__db_release(op->db, &release) : HF_OK;
+    int        status = op->claim->cookie != 0 ? hf__db_release(op->db, &release) : HF_OK;
 
     if (status != HF_OK) {
         op->request->err = release.err;
         return status;
     }
-    op->claim->mark = 0;
+    op->claim->cookie = 0;
     hf__answer_marked(op->request, op->mark.found);
     return HF_OK;
 }
@@ -668,7 +669,7 @@ static int answer_marked(attempt_state *op)
  * so that the core releases the claim. */
 static void fail_if_in_doubt(attempt_state *op)
 {
-    if (op->status == HF_OK && op->doubt && op->claim->mark == 0)
+    if (op->status == HF_OK && op->doubt && op->claim->cookie == 0)
         fail(op, HF_EUNREACHABLE, "the connection to the lock database was lost, and the attempt may still arrive");
 }
 
@@ -676,7 +677,7 @@ static void unregister_unless_queued(attempt_state *op)
 {
     const hf_verdict *verdict = &op->request->verdict;
 
-    if (op->status != HF_OK || op->request->stayed)
+    if (op->status != HF_OK || op->request->attempt.stayed)
         return;
     if (verdict->answer == HF_GRANTED)
         hf__db_waiters_remove_granted(&op->db->waiters, op->db->base.env, &op->claim->id);
@@ -689,14 +690,14 @@ static void tell_time(const attempt_state *op)
 {
     int64_t now_us = hf__db_clock_us(&op->db->base), ticket = op->request->verdict.fence;
 
-    op->request->clock_ms = (ticket > 0 ? MIN(now_us, ticket) : now_us) / HF_US_PER_MS;
+    op->request->attempt.clock_ms = (ticket > 0 ? MIN(now_us, ticket) : now_us) / HF_US_PER_MS;
 }
 
 /* A woken waiter gets a connection before new claims. */
 static hf__pool_wish wish_of(const attempt_state *op)
 {
     hf__pool_wish wish = {
-        .number = HF__POOL_ANY, .urgent = op->woken, .last = op->db->named_locks && op->claim->mark != 0};
+        .number = HF__POOL_ANY, .urgent = op->woken, .last = op->db->named_locks && op->claim->cookie != 0};
 
     if (op->claim->kind == HF_KIND_SEMAPHORE)
         wish.number = hf__db_conn_of(op->db, op->claim);
@@ -711,7 +712,7 @@ static int64_t checkout_deadline_us(const attempt_state *op)
 {
     int64_t deadline_us = op->request->deadline_us, trip_us = atomic_load(&op->db->trip_us);
 
-    if (op->claim->mark == 0)
+    if (op->claim->cookie == 0)
         return deadline_us;
     return deadline_us - MIN(RESERVED_TRIPS * trip_us, MAX(deadline_us - hf__now_us(), 0) / 3 * 2);
 }
@@ -724,7 +725,7 @@ int hf__db_attempt(hf__db *db, hf_request *request)
     op.status = hf__claim_check_weight(claim, &request->err);
     if (op.status != HF_OK)
         return op.status;
-    op.doubt = hf__cookie_in_doubt(claim->mark);
+    op.doubt = hf__cookie_in_doubt(claim->cookie);
     op.woken = hf__db_was_woken(db, claim);
     op.status = hf__db_checkout_for(db, wish_of(&op), checkout_deadline_us(&op), &op.conn, &op.batch, &request->err);
     if (op.status != HF_OK)
@@ -770,7 +771,7 @@ static next_step decide_seen(attempt_state *op, const hf__db_sighting *seen)
         return JOIN_AGAIN;
     if (seen->stays)
         return decide_stay(op) ? DONE : READ_AGAIN;
-    if (seen->entered && op->claim->mark != 0 && !hf__mark_must_count(op->mark.found, op->claim)) {
+    if (seen->entered && op->claim->cookie != 0 && !hf__mark_must_count(op->mark.found, op->claim)) {
         grant_entered(op);
         return DONE;
     }
@@ -778,9 +779,9 @@ static next_step decide_seen(attempt_state *op, const hf__db_sighting *seen)
         forget_wake(op);
         return is_marked(op) ? DONE : READ_AGAIN;
     }
-    if (op->claim->mark != 0 && (has_lost_its_place(op) || place == NULL))
+    if (op->claim->cookie != 0 && (has_lost_its_place(op) || place == NULL))
         return JOIN_AGAIN;
-    op->fresh = op->claim->mark == 0 && place != NULL &&
+    op->fresh = op->claim->cookie == 0 && place != NULL &&
                 place->expires_us >= hf__after_ms(seen->started_us, op->claim->lease_ms);
     op->entered = seen->entered;
     return decide(op);
@@ -789,7 +790,7 @@ static next_step decide_seen(attempt_state *op, const hf__db_sighting *seen)
 /* Only a lone attempt can find that a name is given up. */
 static bool may_join_in_group(const attempt_state *op)
 {
-    return op->claim->mark == 0 && !hf__mark_refuses(op->mark.found, op->claim, true);
+    return op->claim->cookie == 0 && !hf__mark_refuses(op->mark.found, op->claim, true);
 }
 
 hf__db_progress hf__db_attempt_settle(hf__db *db, hf_request *request, const hf__db_sighting *seen)
@@ -802,14 +803,14 @@ hf__db_progress hf__db_attempt_settle(hf__db *db, hf_request *request, const hf_
                         .q = seen->q,
                         .stay = seen->stay,
                         .mark = seen->mark,
-                        .doubt = hf__cookie_in_doubt(claim->mark) || (seen->in_doubt && claim->mark == 0),
+                        .doubt = hf__cookie_in_doubt(claim->cookie) || (seen->in_doubt && claim->cookie == 0),
                         .wake_count = seen->wake_count};
     next_step     step = decide_seen(&op, seen);
     bool          marked = step == DONE && is_marked(&op);
     bool skipped = seen->complete && (seen->woken || seen->stays || (step == JOIN_AGAIN && may_join_in_group(&op)));
 
     fail_if_in_doubt(&op);
-    if (op.status == HF_OK && (step != DONE || (marked && claim->mark != 0))) {
+    if (op.status == HF_OK && (step != DONE || (marked && claim->cookie != 0))) {
         request->verdict = (hf_verdict){.answer = HF_REFUSED};
         return marked ? HF__DB_ATTEMPT_MARKED : skipped ? HF__DB_ATTEMPT_SKIPPED : HF__DB_ATTEMPT_OPEN;
     }

@@ -53,7 +53,7 @@ int hf__db_detach(hf__db *db, hf_request *request)
     add_detach(db, &batch, claim);
     status = find_grant(db, conn, &batch, request);
     hf__db_checkin(db, conn, &batch);
-    hf__db_waiters_wake(&db->waiters, db->base.env, claim->name, claim->name_len, hf__cookie_ticket(claim->mark));
+    hf__db_waiters_wake(&db->waiters, db->base.env, claim->name, claim->name_len, hf__cookie_ticket(claim->cookie));
     return status;
 }
 

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/error.h"
+#include "base/request.h"
 #include "stores/sql/queue/mark.h"
 #include "stores/sql/server/client/round_trip.h"
 #include "stores/sql/server/driver/statements.h"
@@ -49,7 +50,7 @@ int hf__db_create_marks(hf__db *db, hf__db_conn *conn, hf__batch *batch, hf_requ
 
 void hf__db_add_write_mark(hf__batch *batch, int statement, const hf_request *request)
 {
-    const char   *note = request->note != NULL ? request->note : "";
+    const char   *note = hf__request_note(request) != NULL ? hf__request_note(request) : "";
     hf__sql_value args[] = {[HF__SQL_OUTCOME_ARGS] = HF__NUMBER(request->claim->once->tries), HF__TEXT(note)};
 
     hf__sql_outcome_args(request, args);

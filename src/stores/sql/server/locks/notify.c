@@ -97,8 +97,8 @@ void hf__db_wakes_post(const hf__db *db, const hf__db_wakes *wakes, const char *
  * successor of a waiter that has given up must find its new predecessor. */
 void hf__db_wake_successors(hf__db *db, const hf_claim *claim)
 {
-    if (!db->has_notify || !hf__cookie_uncontended(claim->mark))
-        hf__db_waiters_wake(&db->waiters, db->base.env, claim->name, claim->name_len, hf__cookie_ticket(claim->mark));
+    if (!db->has_notify || !hf__cookie_uncontended(claim->cookie))
+        hf__db_waiters_wake(&db->waiters, db->base.env, claim->name, claim->name_len, hf__cookie_ticket(claim->cookie));
 }
 
 /* Runs HF__DB_NOTIFY as a separate round trip. After a failure the waiters retry on their timers. */

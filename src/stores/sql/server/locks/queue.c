@@ -80,7 +80,7 @@ int hf__db_read_queue(hf__db *db, hf__db_conn *conn, hf__batch *batch, hf_reques
 /* A claim without a ticket must match no row, and 0 would match any. */
 void hf__db_add_enter(hf__batch *batch, const hf_claim *claim, int64_t lease_ms)
 {
-    int64_t       ticket = hf__cookie_ticket(claim->mark);
+    int64_t       ticket = hf__cookie_ticket(claim->cookie);
     hf__sql_value args[] = {HF__BYTES(claim->name, claim->name_len), HF__NUMBER(ticket > 0 ? ticket : -1),
                             HF__BYTES(claim->id.bytes, sizeof claim->id.bytes), HF__NUMBER(hf__after_ms(0, lease_ms))};
 

@@ -36,7 +36,10 @@ typedef struct release_state {
  * whose end tells whether the server was made read-only meanwhile. */
 static size_t read_limit_of(const release_state *op)
 {
-    if (op->db->has_notify || op->request->complete || op->request->keep_ms > 0)
+    const hf_request *request = op->request;
+
+    if (op->db->has_notify ||
+        (request->verb == HF_VERB_RELEASE && (request->release.complete || request->release.keep_ms > 0)))
         return 0;
     return op->batch.count - op->unlocks;
 }
@@ -84,7 +87,7 @@ static int remove_claim(release_state *op, int64_t ticket)
     int64_t       changed[2] = {0};
     int           status;
 
-    if (hf__cookie_uncontended(op->request->claim->mark)) {
+    if (hf__cookie_uncontended(op->request->claim->cookie)) {
         status = hf__db_uncontended_leave(op->db, op->conn, &op->batch, op->request, &op->wakes);
         if (status != HF_OK || op->request->verdict.found)
             return status;
@@ -106,16 +109,16 @@ static int remove_claim(release_state *op, int64_t ticket)
 
 static bool may_come_late(const hf_request *request)
 {
-    return request->unanswered || hf__cookie_in_doubt(request->claim->mark);
+    return request->release.unanswered || hf__cookie_in_doubt(request->claim->cookie);
 }
 
 /* The server time until which a late attempt may still be accepted. The core does not know of attempts that this
  * store resent within one call. Their limit is at most one server timeout away. */
 static int64_t late_until_us(const release_state *op)
 {
-    int64_t until_us = op->request->unanswered ? op->request->not_after_us : 0, resent_until_us;
+    int64_t until_us = op->request->release.unanswered ? op->request->not_after_us : 0, resent_until_us;
 
-    if (!hf__cookie_in_doubt(op->request->claim->mark))
+    if (!hf__cookie_in_doubt(op->request->claim->cookie))
         return until_us;
     resent_until_us = hf__after_ms(hf__db_clock_us(&op->db->base), op->db->base.env->server_timeout_ms);
     return resent_until_us > until_us ? resent_until_us : until_us;
@@ -156,7 +159,7 @@ static int remove_under_row_lock(release_state *op, int64_t ticket, bool uncount
 /* How long a kept claim stays. Its row also acts as a tombstone, so it must outlast any late attempt. */
 static int64_t keep_us(const release_state *op)
 {
-    int64_t keep_us = hf__after_ms(0, op->request->keep_ms), late_us = late_until_us(op);
+    int64_t keep_us = hf__after_ms(0, op->request->release.keep_ms), late_us = late_until_us(op);
 
     if (late_us > 0)
         late_us -= hf__db_clock_us(&op->db->base);
@@ -173,10 +176,11 @@ static int keep_or_downgrade(release_state *op, int64_t ticket)
     int           status;
 
     hf__batch_clear(&op->batch);
-    hf__batch_add(&op->batch, request->to_shared ? HF__DB_SHARE : HF__DB_KEEP, args, request->to_shared ? 3 : 4);
+    hf__batch_add(&op->batch, request->release.to_shared ? HF__DB_SHARE : HF__DB_KEEP, args,
+                  request->release.to_shared ? 3 : 4);
     add_own_unlock(op);
     status = round_trip(op, changed, 1, true);
-    request->verdict.found = changed[0] > 0 || (op->conn->in_doubt && !request->to_shared);
+    request->verdict.found = changed[0] > 0 || (op->conn->in_doubt && !request->release.to_shared);
     return status;
 }
 
@@ -219,16 +223,16 @@ static int complete(release_state *op, int64_t ticket, bool late)
 static int release_claim(release_state *op)
 {
     hf_request  *request = op->request;
-    int64_t      ticket = hf__cookie_ticket(request->claim->mark);
+    int64_t      ticket = hf__cookie_ticket(request->claim->cookie);
     bool         late = may_come_late(request);
     hf__db_queue q = {.id = &request->claim->id};
     hf__place   *place;
     bool         present, granted;
     int          status;
 
-    if (request->complete)
+    if (request->release.complete)
         return complete(op, ticket, late);
-    if (!request->to_shared && request->keep_ms <= 0)
+    if (!request->release.to_shared && request->release.keep_ms <= 0)
         return late ? remove_under_row_lock(op, ticket, false) : remove_claim(op, ticket);
     status = read_queue(op, &q);
     place = hf__queue_find(&q.queue, &request->claim->id);
@@ -250,11 +254,11 @@ static int end_try_and_release(release_state *op)
 {
     int status;
 
-    if (op->request->try_end == HF_TRY_FAILED) {
+    if (op->request->release.try_end == HF_TRY_FAILED) {
         status = hf__db_keep_failed_try(op->db, op->conn, &op->batch, op->request);
         return status == HF_OK ? release_claim(op) : status;
     }
-    status = remove_under_row_lock(op, hf__cookie_ticket(op->request->claim->mark), true);
+    status = remove_under_row_lock(op, hf__cookie_ticket(op->request->claim->cookie), true);
     return hf__db_marks_unavailable(op->conn) ? release_claim(op) : status;
 }
 
@@ -264,14 +268,14 @@ int hf__db_release(hf__db *db, hf_request *request)
     const hf_claim *claim = request->claim;
     release_state   op = {.db = db, .request = request, .name = claim->name, .len = claim->name_len};
     int             number = hf__db_conn_of(db, claim), status;
-    bool            deleted = request->verdict.found && !request->complete;
+    bool            deleted = request->verdict.found && !request->release.complete;
 
     hf__db_waiters_remove(&db->waiters, db->base.env,
                           &claim->id); /* the claim stops waiting even if the release fails */
     status = hf__db_checkout_urgent(db, number, request->deadline_us, &op.conn, &op.batch, &request->err);
     if (status != HF_OK)
         return status;
-    status = request->try_end != HF_TRY_NONE ? end_try_and_release(&op) : release_claim(&op);
+    status = request->release.try_end != HF_TRY_NONE ? end_try_and_release(&op) : release_claim(&op);
     hf__db_checkin(db, op.conn, &op.batch);
     if (status != HF_OK)
         return status;
@@ -318,7 +322,7 @@ static void add_removal(release_state *op, const hf__db_queue *q, const hf__plac
                             HF__BYTES(place->id.bytes, sizeof place->id.bytes)};
     int64_t       until_us = place->expires_us > q->now_us ? place->expires_us : q->now_us;
     hf__sql_value tombstone[] = {args[0], args[2], HF__NUMBER(until_us + TOMBSTONE_US)};
-    bool          named = op->request->claim_hex != NULL;
+    bool          named = op->request->breaking.claim_hex != NULL;
 
     if (named) {
         hf__batch_add(&op->batch, HF__DB_BEGIN, NULL, 0);
@@ -391,19 +395,19 @@ int hf__db_break(hf__db *db, hf_request *request)
     hf_id         id;
     int           status, number;
 
-    if (request->claim_hex != NULL && !hf__id_parse(&id, request->claim_hex))
+    if (request->breaking.claim_hex != NULL && !hf__id_parse(&id, request->breaking.claim_hex))
         return hf__fail(&request->err, HF_EINVALID, "a claim id must be 32 hexadecimal digits");
     status = hf__db_checkout_patient(db, request->deadline_us, &op.conn, &op.batch, &request->err);
     if (status != HF_OK)
         return status;
-    if (request->forgets) {
+    if (request->breaking.forgets) {
         status = hf__db_forget(db, op.conn, &op.batch, request, &id);
         hf__db_checkin(db, op.conn, &op.batch);
         return status;
     }
     status = read_queue(&op, &q);
     if (status == HF_OK) {
-        select_broken(&q, request->claim_hex != NULL ? &id : NULL);
+        select_broken(&q, request->breaking.claim_hex != NULL ? &id : NULL);
         status = remove_broken(&op, &q);
     }
     number = op.conn->number;

@@ -60,7 +60,7 @@ static int by_name_and_ticket(const void *a, const void *b)
         return order;
     if (x->name_len != y->name_len)
         return x->name_len < y->name_len ? -1 : 1;
-    return x->mark < y->mark ? -1 : x->mark > y->mark;
+    return x->cookie < y->cookie ? -1 : x->cookie > y->cookie;
 }
 
 /* ---- One chunk --------------------------------------------------------------------------------------------------- */
@@ -87,7 +87,7 @@ static void add_statement(const renew_state *op, hf__batch *batch, int statement
     const hf_renewal *renewal = op->chunk[i];
     const hf_claim   *claim = renewal->claim;
     int64_t           fourth = statement == HF__DB_INSPECT ? (int64_t)i : hf__after_ms(0, renewal->lease_ms);
-    hf__sql_value     args[] = {HF__BYTES(claim->name, claim->name_len), HF__NUMBER(hf__cookie_ticket(claim->mark)),
+    hf__sql_value     args[] = {HF__BYTES(claim->name, claim->name_len), HF__NUMBER(hf__cookie_ticket(claim->cookie)),
                                 HF__BYTES(claim->id.bytes, sizeof claim->id.bytes), HF__NUMBER(fourth), HF__NUMBER(0)};
 
     hf__batch_add(batch, statement, args, 5);
@@ -111,7 +111,7 @@ static void add_set(const renew_state *op, hf__batch *batch)
     for (size_t i = 0; i < op->count; i++) {
         const hf_claim *claim = op->chunk[i]->claim;
         char            key[sizeof(hf_id) + TICKET_SIZE];
-        int             digits = snprintf(key + sizeof(hf_id), TICKET_SIZE, "%" PRId64, hf__cookie_ticket(claim->mark));
+        int digits = snprintf(key + sizeof(hf_id), TICKET_SIZE, "%" PRId64, hf__cookie_ticket(claim->cookie));
         memcpy(key, claim->id.bytes, sizeof(hf_id));
         hf__batch_add_item(&keys, HF__BYTES(key, sizeof(hf_id) + (size_t)digits), i, op->count);
     }
@@ -143,7 +143,7 @@ static void select_chunk(renew_state *op)
 {
     op->count = MIN(MIN(op->left, CHUNK), hf__pace_limit(&op->db->renewal_pace));
     for (size_t i = 0; i < op->count; i++)
-        op->chunk[i] = &op->request->renewals[--op->left];
+        op->chunk[i] = &op->request->renew.renewals[--op->left];
     qsort(op->chunk, op->count, sizeof op->chunk[0], by_name_and_ticket);
 }
 
@@ -202,7 +202,7 @@ static int repeat_on_new_connections(renew_state *op, int stop_fd)
 {
     chunk_try *try = &op->second;
     int64_t    timeout_ms = op->db->base.env->server_timeout_ms, wait_ms = timeout_ms;
-    int64_t    useful_until_us = op->request->useful_until_us;
+    int64_t    useful_until_us = op->request->renew.useful_until_us;
 
     while (op->first.status == HF_BUSY) {
         bool locked = false;
@@ -226,8 +226,8 @@ static int run_try(void *arg, int index, int stop_fd)
     int          status;
 
     conn->stop_fd = stop_fd;
-    status =
-        index == 0 ? send_chunk(op, &op->first, op->request->useful_until_us) : repeat_on_new_connections(op, stop_fd);
+    status = index == 0 ? send_chunk(op, &op->first, op->request->renew.useful_until_us)
+                        : repeat_on_new_connections(op, stop_fd);
     conn->stop_fd = 0;
     return status;
 }
@@ -241,7 +241,8 @@ static bool race_chunk(renew_state *op)
     const hf__race    race = {2, request->deadline_us - hf__now_us(), op->db->closing.fd, run_try, op};
     bool              raced;
 
-    if (request->useful_until_us <= request->deadline_us || (spare.native = calloc(1, op->db->driver->size)) == NULL)
+    if (request->renew.useful_until_us <= request->deadline_us ||
+        (spare.native = calloc(1, op->db->driver->size)) == NULL)
         return false;
     op->second.conn = &spare;
     op->second.repeats = true;
@@ -286,7 +287,7 @@ static void note_pace(const renew_state *op, int64_t sent_us)
 {
     hf__pace_sample sample = {.answered = op->count,
                               .took_ms = hf__ms_until(hf__now_us(), sent_us) + 1,
-                              .lease_ms = op->request->renewals[op->request->count - 1].claim->lease_ms};
+                              .lease_ms = op->request->renew.renewals[op->request->renew.count - 1].claim->lease_ms};
     int64_t         timeout_ms = op->db->base.env->server_timeout_ms;
     bool            slow = sample.took_ms > timeout_ms * 3 / 4;
 
@@ -311,17 +312,17 @@ static int renew_all(renew_state *op)
         answer_chunk(op, &op->first);
     }
     for (size_t i = 0; i < op->left; i++)
-        op->request->renewals[i].answer = HF_RENEWAL_DEFERRED;
+        op->request->renew.renewals[i].answer = HF_RENEWAL_DEFERRED;
     return HF_OK;
 }
 
 int hf__db_renew(hf__db *db, hf_request *request)
 {
-    renew_state   op = {.db = db, .request = request, .left = request->count};
+    renew_state   op = {.db = db, .request = request, .left = request->renew.count};
     hf__pool_wish wish = {.number = HF__POOL_ANY, .urgent = true, .renews = true};
     int           status;
 
-    if (request->count == 0)
+    if (request->renew.count == 0)
         return HF_OK;
     status = hf__db_checkout_for(db, wish, request->deadline_us, &op.first.conn, &op.first.batch, &request->err);
     if (status != HF_OK)

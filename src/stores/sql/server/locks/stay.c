@@ -24,7 +24,7 @@ bool hf__db_stay_begin(hf__db *db, const hf_request *request, hf__db_stay *stay)
 {
     const hf__db_waiter *waiter;
 
-    if (!request->may_stay || request->claim->mark == 0)
+    if (!request->attempt.may_stay || request->claim->cookie == 0)
         return false;
     pthread_mutex_lock(&db->waiters.mutex);
     waiter = hf__db_waiters_find(&db->waiters, &request->claim->id);
@@ -36,7 +36,7 @@ bool hf__db_stay_begin(hf__db *db, const hf_request *request, hf__db_stay *stay)
 void hf__db_stay_add(hf__batch *batch, const hf__db_stay *stay, const hf_claim *claim, int64_t number)
 {
     hf__sql_value args[] = {HF__BYTES(claim->name, claim->name_len),
-                            HF__NUMBER(hf__cookie_ticket(claim->mark)),
+                            HF__NUMBER(hf__cookie_ticket(claim->cookie)),
                             HF__BYTES(claim->id.bytes, sizeof claim->id.bytes),
                             HF__NUMBER(stay->span.first),
                             HF__NUMBER(stay->span.last),

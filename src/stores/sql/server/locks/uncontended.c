@@ -161,7 +161,7 @@ void hf__db_add_join(const hf__db *db, const hf__db_conn *conn, hf__batch *batch
         HF__TEXT(note),
         HF__NUMBER(env->pid),
         HF__NUMBER(request->not_after_us > 0 ? request->not_after_us : INT64_MAX),
-        HF__NUMBER(request->queue),
+        HF__NUMBER(request->attempt.queue),
         HF__BYTES(named_lock, 0),
     };
 
@@ -215,7 +215,7 @@ int hf__db_uncontended_join(hf__db *db, hf__db_conn *conn, hf__batch *batch, hf_
     if (!*granted)
         return status;
     hf__db_update_hint(db, claim, true);
-    claim->mark = hf__cookie(ticket, true, conn->number);
+    claim->cookie = hf__cookie(ticket, true, conn->number);
     request->verdict.answer = HF_GRANTED;
     request->verdict.fence = ticket;
     request->verdict.lease_ms = claim->lease_ms;
@@ -246,7 +246,7 @@ int hf__db_uncontended_leave(hf__db *db, hf__db_conn *conn, hf__batch *batch, hf
 {
     const hf_claim *claim = request->claim;
     bool            has_idle_column = batch->dialect->has_idle_column;
-    hf__sql_value   args[] = {HF__BYTES(claim->name, claim->name_len), HF__NUMBER(hf__cookie_ticket(claim->mark)),
+    hf__sql_value   args[] = {HF__BYTES(claim->name, claim->name_len), HF__NUMBER(hf__cookie_ticket(claim->cookie)),
                               HF__BYTES(claim->id.bytes, sizeof claim->id.bytes)};
     int64_t         changed[2] = {0};
     leave_result    result = {0, 0};
@@ -266,7 +266,7 @@ int hf__db_uncontended_leave(hf__db *db, hf__db_conn *conn, hf__batch *batch, hf
     request->verdict.found = result.deleted > 0 || reply.in_doubt;
     hf__db_wakes_restart(wakes);
     if (!has_idle_column && result.deleted > 0)
-        remember_idle(db, claim, hf__cookie_ticket(claim->mark));
+        remember_idle(db, claim, hf__cookie_ticket(claim->cookie));
     if (has_idle_column && request->verdict.found && result.idle == 0)
         hf__db_notify(db, conn, batch, claim->name, claim->name_len, false, request->deadline_us);
     return HF_OK;

@@ -157,7 +157,7 @@ static int refuse(hf__txn *txn, hf_request *request, const hf__place *place)
 /* Contract 38. With another claim in the queue, the release has a waiter to wake. */
 static bool ends_at_once(const hf__txn *txn, const hf_request *request, const hf__place *place)
 {
-    return request->momentary && place->fresh && txn->queue.count == 1;
+    return request->attempt.momentary && place->fresh && txn->queue.count == 1;
 }
 
 static int grant(hf__txn *txn, hf_request *request, hf__place *place, const hf__stored_mark *mark)
@@ -165,7 +165,7 @@ static int grant(hf__txn *txn, hf_request *request, hf__place *place, const hf__
     request->verdict.answer = HF_GRANTED;
     request->verdict.fence = place->ticket;
     request->verdict.lease_ms = left_ms(txn, place);
-    request->tries = hf__mark_tries_with(mark, request->claim);
+    request->attempt.tries = hf__mark_tries_with(mark, request->claim);
     int status = hf__mark_must_count(mark, request->claim) ? hf__txn_write_mark(txn, request) : HF_OK;
     return status == HF_OK && ends_at_once(txn, request, place) ? hf__txn_remove(txn, place) : status;
 }
@@ -204,20 +204,20 @@ static int decide_by_queue(hf__txn *txn, hf_request *request, const hf__stored_m
     place = hf__queue_find(queue, &claim->id);
     if (hf__sql_was_released(place))
         return hf__fail(txn->err, HF_EUNREACHABLE, "the claim was released");
-    if (place == NULL && request->place_until_us > txn->now_us)
+    if (place == NULL && request->attempt.place_until_us > txn->now_us)
         return hf__fail(txn->err, HF_CANCELLED, "the claim was broken while it waited");
     fits = hf__queue_admits(queue, claim, place);
     if (status == HF_OK && !fits) {
-        status = hf__txn_remove_dead(txn, place, !request->queue);
+        status = hf__txn_remove_dead(txn, place, !request->attempt.queue);
         fits = hf__queue_admits(queue, claim, place);
     }
     if (status == HF_OK && hf__mark_refuses(mark, claim, fits))
         return answer_marked(txn, request, mark);
-    if (status == HF_OK && place != NULL && claim->once != NULL && request->place_until_us == 0)
+    if (status == HF_OK && place != NULL && claim->once != NULL && request->attempt.place_until_us == 0)
         status = require_room(txn, claim); /* it may have joined as a plain mutex, which needs less (contract 30) */
     if (status == HF_OK && place != NULL)
         status = extend(txn, claim, place);
-    else if (status == HF_OK && (fits || request->queue))
+    else if (status == HF_OK && (fits || request->attempt.queue))
         status = join(txn, claim, &place);
     if (status != HF_OK)
         return status;
@@ -266,13 +266,13 @@ int hf__txn_attempt(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes)
         return hf__txn_rollback(txn, status);
     hf__place *place = hf__queue_find(&txn->queue, &claim->id);
     if (place != NULL) /* otherwise the old ticket stays, since a rollback may bring its row back */
-        claim->mark = place->ticket;
+        claim->cookie = place->ticket;
     status = hf__txn_commit(txn);
     if (status != HF_OK)
         return status;
     if (request->verdict.answer != HF_REFUSED || place == NULL)
         txn->hooks->remove_waiter(txn->owner, claim);
-    request->released = request->verdict.answer == HF_GRANTED && place == NULL;
+    request->attempt.released = request->verdict.answer == HF_GRANTED && place == NULL;
     if (request->verdict.answer == HF_GRANTED && place != NULL && !place->fresh)
         wake_successor(txn, place);
     return HF_OK;

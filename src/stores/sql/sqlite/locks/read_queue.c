@@ -84,7 +84,7 @@ int hf__txn_read_queue(hf__txn *txn)
     return read_from_start(&(reader){.txn = txn}, add_place);
 }
 
-/* An attempt stores the ticket in the claim's `mark` before it commits, so the claim has no live row elsewhere. */
+/* An attempt stores the ticket in the claim's cookie before it commits, so the claim has no live row elsewhere. */
 int hf__txn_read_excerpt(hf__txn *txn, const hf_claim *claim)
 {
     reader r = {.txn = txn};
@@ -98,7 +98,7 @@ int hf__txn_read_excerpt(hf__txn *txn, const hf_claim *claim)
         return HF_OK;
     }
     txn->head_count = txn->queue.count;
-    status = read_neighbours(&r, claim->mark);
+    status = read_neighbours(&r, claim->cookie);
     if (status == HF_OK && hf__queue_find(&txn->queue, &claim->id) == NULL)
         status = read_neighbours(&r, INT64_MAX);
     return status == HF_OK && has_expired_place(txn) ? hf__txn_read_queue(txn) : status;

@@ -34,10 +34,10 @@ static int release_claim(hf__txn *txn, const hf_request *request, hf__place *pla
 {
     bool granted = hf__queue_granted(&txn->queue, place);
 
-    if (granted && request->to_shared)
+    if (granted && request->release.to_shared)
         return share(txn, place);
-    if (granted && request->keep_ms > 0)
-        return keep(txn, place, request->keep_ms);
+    if (granted && request->release.keep_ms > 0)
+        return keep(txn, place, request->release.keep_ms);
     return hf__txn_remove(txn, place);
 }
 
@@ -73,12 +73,12 @@ int hf__txn_release(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes)
         return status;
     place = hf__queue_find(&txn->queue, &claim->id);
     request->verdict.found = place != NULL;
-    txn->durable = claim->detached && !request->complete; /* completions share a sync */
-    if (request->complete)
+    txn->durable = claim->detached && !request->release.complete; /* completions share a sync */
+    if (request->release.complete)
         status = complete(txn, request, place);
-    else if (request->try_end != HF_TRY_NONE)
+    else if (request->release.try_end != HF_TRY_NONE)
         status = hf__txn_end_try(txn, request);
-    if (status == HF_OK && !request->complete && place != NULL)
+    if (status == HF_OK && !request->release.complete && place != NULL)
         status = release_claim(txn, request, place);
     return status == HF_OK ? hf__txn_commit(txn) : hf__txn_rollback(txn, status);
 }
@@ -109,17 +109,17 @@ int hf__txn_break(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes)
     hf_id id;
     int   status;
 
-    if (request->claim_hex != NULL && !hf__id_parse(&id, request->claim_hex))
+    if (request->breaking.claim_hex != NULL && !hf__id_parse(&id, request->breaking.claim_hex))
         return hf__fail(&request->err, HF_EINVALID, "a claim id must be 32 hexadecimal digits");
     status = hf__txn_begin(txn, request->name, request->name_len, request->deadline_us, wakes, &request->err);
     if (status != HF_OK)
         return status;
-    request->verdict.found = request->forgets && hf__sql_find_grant(&txn->queue, &id) != NULL;
+    request->verdict.found = request->breaking.forgets && hf__sql_find_grant(&txn->queue, &id) != NULL;
     if (request->verdict.found)
         status = hf__txn_remove_mark(txn, &request->verdict.removed);
     txn->durable = request->verdict.removed > 0;
-    if (status == HF_OK && !request->forgets)
-        status = break_claims(txn, request->claim_hex != NULL ? &id : NULL, &request->verdict.removed);
+    if (status == HF_OK && !request->breaking.forgets)
+        status = break_claims(txn, request->breaking.claim_hex != NULL ? &id : NULL, &request->verdict.removed);
     if (status == HF_OK)
         status = hf__txn_commit(txn);
     else

@@ -10,8 +10,8 @@ static int find_ticket(hf__txn *txn, const hf_claim *claim, int64_t *ticket)
     hf__sql_value args[] = {HF__BYTES(claim->name, claim->name_len),
                             HF__BYTES(claim->id.bytes, sizeof claim->id.bytes)};
 
-    *ticket = claim->mark;
-    if (claim->mark != 0)
+    *ticket = claim->cookie;
+    if (claim->cookie != 0)
         return HF_OK;
     return txn->ops->run(txn->conn, HF__SQL_FIND, args, 2, hf__sql_number_row, ticket, NULL, txn->err);
 }
@@ -41,8 +41,8 @@ static int renew_one(hf__txn *txn, hf_renewal *renewal)
 
 static bool is_read_only(const hf_request *request)
 {
-    for (size_t i = 0; i < request->count; i++) {
-        if (request->renewals[i].lease_ms > 0)
+    for (size_t i = 0; i < request->renew.count; i++) {
+        if (request->renew.renewals[i].lease_ms > 0)
             return false;
     }
     return true;
@@ -50,8 +50,8 @@ static bool is_read_only(const hf_request *request)
 
 static bool extends_detached(const hf_request *request)
 {
-    for (size_t i = 0; i < request->count; i++) {
-        if (request->renewals[i].claim->detached && request->renewals[i].answer == HF_RENEWAL_RENEWED)
+    for (size_t i = 0; i < request->renew.count; i++) {
+        if (request->renew.renewals[i].claim->detached && request->renew.renewals[i].answer == HF_RENEWAL_RENEWED)
             return true;
     }
     return false;
@@ -59,8 +59,8 @@ static bool extends_detached(const hf_request *request)
 
 static int fail_all(hf__txn *txn, hf_request *request, int status)
 {
-    for (size_t i = 0; i < request->count; i++)
-        request->renewals[i].answer = HF_RENEWAL_UNKNOWN;
+    for (size_t i = 0; i < request->renew.count; i++)
+        request->renew.renewals[i].answer = HF_RENEWAL_UNKNOWN;
     if (txn != NULL)
         txn->ops->rollback(txn->conn);
     return status;
@@ -76,8 +76,8 @@ int hf__txn_renew(hf__txn *txn, hf_request *request)
     if (status != HF_OK)
         return fail_all(NULL, request, status);
     status = txn->ops->now(txn->conn, &txn->now_us, &request->err);
-    for (size_t i = 0; i < request->count && status == HF_OK; i++)
-        status = renew_one(txn, &request->renewals[i]);
+    for (size_t i = 0; i < request->renew.count && status == HF_OK; i++)
+        status = renew_one(txn, &request->renew.renewals[i]);
     if (status == HF_OK)
         status = txn->ops->commit(txn->conn, &request->err);
     if (status == HF_OK && extends_detached(request))
