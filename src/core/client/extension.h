@@ -13,6 +13,7 @@
 
 struct hf__acquire;
 struct hf__release;
+enum hf__next : uint8_t;
 
 /* Further requests that leave together with the next one of an acquire or a release, which waits for all replies. They
  * need HF_CAP_NONBLOCKING. Other stores would open a connection for each, which takes longer than it saves. */
@@ -26,9 +27,9 @@ typedef struct hf__extension {
     /* Returns the wait of a call that begins now with HF_FOREVER. */
     int64_t (*default_wait_ms)(const hf_lock *lock);
 
-    /* These two return an enum hf__acquire_next. The first begins an acquire that has just occupied the handle. */
-    int (*begin)(struct hf__acquire *a, int64_t now_us);
-    int (*on_reply)(struct hf__acquire *a, int64_t now_us);
+    /* Two steps. The first begins an acquire that has just occupied the handle. */
+    enum hf__next (*begin)(struct hf__acquire *a, int64_t now_us);
+    enum hf__next (*on_reply)(struct hf__acquire *a, int64_t now_us);
     void (*on_failure)(hf_lock *lock);
 
     /* The grant is about to end in the client. */

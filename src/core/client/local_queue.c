@@ -158,7 +158,9 @@ void hf__local_queue_dissolve(hf__acquire *acquire)
 /* A grant that followed a refusal without a hand-over resets the count, because other clients could compete. */
 static void record_grant(hf__local_queue *queue, const hf__acquire *acquire, struct hf__held_grant *held)
 {
-    queue->local_grants = acquire->handed_over || !acquire->refused ? queue->local_grants + 1 : 0;
+    bool is_local = acquire->hand_over != HF__HAND_OVER_NONE || acquire->standing == HF__STANDING_UNREFUSED;
+
+    queue->local_grants = is_local ? queue->local_grants + 1 : 0;
     if (held->claim.mode == HF_MODE_SHARED) {
         dissolve(queue); /* readers do not exclude each other */
         return;

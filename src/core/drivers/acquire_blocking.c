@@ -71,9 +71,7 @@ static bool sleep_until(blocking *run, int64_t latest_us)
     bool         is_due;
 
     hf__client_lock(client);
-    if (a->bounds.has_waited != NULL && a->status != HF_OK)
-        *a->bounds.has_waited = true;
-    a->parked = true;
+    hf__acquire_park(a);
     DL_APPEND2(client->blocked, a, blocked_prev, blocked_next);
     for (int64_t now_us = hf__now_us(); !(is_due = hf__acquire_is_due(a, now_us)) && now_us < latest_us;
          now_us = hf__now_us())
@@ -85,7 +83,7 @@ static bool sleep_until(blocking *run, int64_t latest_us)
     return is_due;
 }
 
-static int sleep_until_due(blocking *run)
+static enum hf__next sleep_until_due(blocking *run)
 {
     while (!sleep_until(run, hf__chore_due_us()))
         hf__chore_run();
@@ -94,8 +92,9 @@ static int sleep_until_due(blocking *run)
 
 int hf__acquire_blocking(hf_lock *lock, int64_t wait_ms, const hf__bounds *bounds, hf_grant *grant, hf_error *err)
 {
-    blocking run;
-    int      next, status;
+    blocking      run;
+    enum hf__next next;
+    int           status;
 
     if (bounds != NULL && bounds->stop != NULL && (status = hf__worker_listen_for_stops(lock->client, err)) != HF_OK)
         return status;

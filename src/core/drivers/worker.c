@@ -44,8 +44,8 @@ typedef struct hf__op {
     recipient      to;
     hf__timer      timer;
     unsigned char  kind, state; /* under the mutex */
-    unsigned char  step;        /* enum hf__acquire_next */
-    unsigned char  further;     /* replies that are due before the last one; under the mutex */
+    enum hf__next  step;
+    unsigned char  further; /* replies that are due before the last one; under the mutex */
     bool           replied, deferred;
     int            status;
     union {
@@ -157,9 +157,7 @@ static void put_to_sleep(hf__op *op)
     int64_t now_us = hf__now_us(), wake_us;
 
     if (op->kind == OP_ACQUIRE) {
-        if (op->acquire.bounds.has_waited != NULL && op->acquire.status != HF_OK)
-            *op->acquire.bounds.has_waited = true;
-        op->acquire.parked = true;
+        hf__acquire_park(&op->acquire);
         wake_us = hf__acquire_is_due(&op->acquire, now_us) ? 0 : op->acquire.wake_us;
     } else {
         wake_us = hf__release_waits_until(&op->release);
@@ -184,7 +182,7 @@ static void advance(hf__op *op)
 
     op->replied = false;
     if (op->kind == OP_ACQUIRE) {
-        op->step = (unsigned char)(replied ? hf__acquire_on_reply(&op->acquire) : hf__acquire_on_wake(&op->acquire));
+        op->step = replied ? hf__acquire_on_reply(&op->acquire) : hf__acquire_on_wake(&op->acquire);
         op->status = op->acquire.status;
     } else if (!replied && hf__release_end_wait(&op->release)) {
         op->step = HF__NEXT_SEND;
@@ -288,7 +286,7 @@ static void op_step(hf__op *op)
 {
     hf_client    *client = op->client;
     hf_lock      *lock = op->lock;
-    unsigned char step;
+    enum hf__next step;
     bool          is_part = op->to.is_core, winds_up;
 
     if (op->replied || op->step == HF__NEXT_SLEEP)
@@ -586,7 +584,7 @@ static int start_acquire(hf_lock *lock, int64_t wait_ms, bool by_handle, const h
         return status;
     op->acquire.wake = op_wake;
     op->acquire.serial = hf__client_can(lock->client, HF_CAP_IN_CALL);
-    op->step = (unsigned char)hf__acquire_begin(&op->acquire, lock, wait_ms, by_handle, bounds);
+    op->step = hf__acquire_begin(&op->acquire, lock, wait_ms, by_handle, bounds);
     op->status = op->acquire.status;
     op_launch(op);
     return HF_OK;

@@ -15,7 +15,66 @@
 #include "core/grants/held_grant.h"
 #include "core/machines/attempt_reply.h"
 
-static int on_reply(hf__acquire *a, int64_t now_us)
+/* What client/acquire_state.h says of each phase. */
+static void assert_phase(const hf__acquire *a)
+{
+    switch (a->phase) {
+    case HF__PHASE_HANDLE_QUEUE:
+        HF_ASSERT(a->occupancy == HF__OCCUPANCY_WANTED && a->lock->occupied && a->status == HF_BUSY,
+                  "an acquire waits for a handle only while another occupies it");
+        break;
+    case HF__PHASE_LOCAL_QUEUE:
+        HF_ASSERT(a->queue != NULL && !a->needs_undo && a->status == HF_BUSY,
+                  "the store has not seen a claim that waits in a local queue");
+        break;
+    case HF__PHASE_WINDOW:
+        HF_ASSERT(a->entry.state == HF__WINDOW_WAITING && a->standing == HF__STANDING_UNREFUSED && a->partner == NULL,
+                  "an acquire that waits for the window has no place or partner to lose");
+        break;
+    case HF__PHASE_REFUSED:
+    case HF__PHASE_WAIT:
+        HF_ASSERT(a->standing != HF__STANDING_UNREFUSED && a->needs_undo && a->status == HF_BUSY && a->failures == 0,
+                  "a waiter is in the store, and its last attempt was refused");
+        break;
+    case HF__PHASE_BACKOFF:
+        HF_ASSERT(a->failures > 0 && a->needs_undo && a->status != HF_OK, "a failed attempt may have left its claim");
+        break;
+    case HF__PHASE_EXTENSION:
+        HF_ASSERT(a->lock->extension != NULL && a->needs_undo, "an extension sends its requests after a grant");
+        break;
+    case HF__PHASE_UNDO:
+        HF_ASSERT(a->status != HF_OK || a->lock->extension != NULL, "only an extension goes on after an undo");
+        break;
+    case HF__PHASE_NEW:
+    case HF__PHASE_ATTEMPT:
+    case HF__PHASE_DONE:
+        break;
+    }
+}
+
+static bool has_request(const hf__acquire *a)
+{
+    return a->phase == HF__PHASE_ATTEMPT || a->phase == HF__PHASE_EXTENSION || a->phase == HF__PHASE_UNDO;
+}
+
+/* Under the mutex. Asserts the state that a step has left, and passes its result on. */
+static enum hf__next checked(const hf__acquire *a, enum hf__next next)
+{
+    HF_ASSERT(a->phase != HF__PHASE_NEW && (next == HF__NEXT_DONE) == (a->phase == HF__PHASE_DONE),
+              "a step leaves a phase, which is DONE if it ends the acquire");
+    if (next == HF__NEXT_DONE)
+        return next;
+    HF_ASSERT((next == HF__NEXT_SEND) == (has_request(a) && !hf__hand_over_is_pending(a)),
+              "the driver sends each request but that of a hand-over");
+    HF_ASSERT(a->phase == HF__PHASE_ATTEMPT || !hf__hand_over_is_pending(a), "a hand-over is an attempt");
+    HF_ASSERT((a->held == NULL) == (a->phase == HF__PHASE_HANDLE_QUEUE),
+              "an acquire has a claim once it has the handle");
+    HF_ASSERT(a->beside == NULL || a->phase == HF__PHASE_EXTENSION, "only an extension sends several requests at once");
+    assert_phase(a);
+    return next;
+}
+
+static enum hf__next on_reply(hf__acquire *a, int64_t now_us)
 {
     if (a->lock->extension != NULL)
         return a->lock->extension->on_reply(a, now_us);
@@ -25,10 +84,11 @@ static int on_reply(hf__acquire *a, int64_t now_us)
     return hf__claim_give_up(a, now_us);
 }
 
-int hf__acquire_begin(hf__acquire *a, hf_lock *lock, int64_t wait_ms, bool by_handle, const hf__bounds *bounds)
+enum hf__next hf__acquire_begin(hf__acquire *a, hf_lock *lock, int64_t wait_ms, bool by_handle,
+                                const hf__bounds *bounds)
 {
-    hf_client *client = lock->client;
-    int        next = HF__NEXT_DONE;
+    hf_client    *client = lock->client;
+    enum hf__next next = HF__NEXT_DONE;
 
     a->lock = lock;
     a->begun_us = hf__now_us();
@@ -43,14 +103,14 @@ int hf__acquire_begin(hf__acquire *a, hf_lock *lock, int64_t wait_ms, bool by_ha
         if (bounds->until_us < a->budget_us)
             a->budget_us = bounds->until_us;
     }
-    a->by_handle = by_handle || lock->by_handle;
+    a->occupancy = by_handle || lock->by_handle ? HF__OCCUPANCY_WANTED : HF__OCCUPANCY_NONE;
     hf__client_lock(client);
     a->status = hf__client_enter(client, &a->err);
     if (a->status == HF_OK) {
         client->stats.waiting++;
         DL_APPEND(lock->acquires, a);
         DL_APPEND2(client->acquires, a, client_prev, client_next);
-        next = hf__claim_enter(a, a->begun_us);
+        next = checked(a, hf__claim_enter(a, a->begun_us));
     }
     hf__client_unlock(client);
     return next;
@@ -60,8 +120,8 @@ void hf__acquire_refresh(hf__acquire *a)
 {
     hf__client_lock(a->lock->client);
     if (a->phase == HF__PHASE_ATTEMPT) {
-        a->lock->client->stats.attempts--; /* the request that this replaces was never begun */
-        hf__claim_send_attempt(a, hf__now_us());
+        a->lock->client->stats.attempts--;             /* the request that this replaces was never begun */
+        (void)hf__claim_send_attempt(a, hf__now_us()); /* the driver is about to send anyway */
     }
     hf__client_unlock(a->lock->client);
 }
@@ -102,7 +162,7 @@ static void decline_watch(hf__acquire *a)
 }
 
 /* Ends the watch before an undo. An undo whose deadline has already passed becomes a pending release. */
-static int check_undo(hf__acquire *a, int next)
+static enum hf__next check_undo(hf__acquire *a, enum hf__next next)
 {
     hf_client *client = a->lock->client;
     int64_t    now_us = hf__now_us();
@@ -113,29 +173,28 @@ static int check_undo(hf__acquire *a, int next)
             break;
         a->request.status = HF_EUNREACHABLE;
         hf__client_lock(client);
-        next = on_reply(a, now_us);
+        next = checked(a, on_reply(a, now_us));
         hf__client_unlock(client);
     }
     return next;
 }
 
-int hf__acquire_on_reply(hf__acquire *a)
+enum hf__next hf__acquire_on_reply(hf__acquire *a)
 {
     hf_client *client = a->lock->client;
     bool       refusal =
         a->phase == HF__PHASE_ATTEMPT && a->request.status == HF_OK && a->request.verdict.answer == HF_REFUSED;
-    bool    muted;
-    int64_t now_us;
-    int     next;
+    bool          muted;
+    int64_t       now_us;
+    enum hf__next next;
 
-    HF_ASSERT(a->phase == HF__PHASE_ATTEMPT || a->phase == HF__PHASE_EXTENSION || a->phase == HF__PHASE_UNDO,
-              "only an acquire that has sent a request gets a reply");
+    HF_ASSERT(has_request(a), "only an acquire that has sent a request gets a reply");
     if (!refusal)
         end_watch(a);
     now_us = hf__now_us();
     hf__client_lock(client);
     hf__window_leave(client, &a->entry, a->request.status == HF_OK, now_us);
-    next = on_reply(a, now_us);
+    next = checked(a, on_reply(a, now_us));
     muted = a->waiter.muted;
     hf__client_unlock(client);
     if (refusal && next == HF__NEXT_SLEEP && muted)
@@ -145,20 +204,28 @@ int hf__acquire_on_reply(hf__acquire *a)
     return check_undo(a, next);
 }
 
-int hf__acquire_on_wake(hf__acquire *a)
+enum hf__next hf__acquire_on_wake(hf__acquire *a)
 {
-    hf_client *client = a->lock->client;
-    bool       replied;
-    int        next = HF__NEXT_SLEEP;
+    hf_client    *client = a->lock->client;
+    bool          replied;
+    enum hf__next next = HF__NEXT_SLEEP;
 
     hf__client_lock(client);
     replied = a->hand_over == HF__HAND_OVER_REPLIED;
     if (replied)
-        a->hand_over = HF__HAND_OVER_NONE;
+        a->hand_over = HF__HAND_OVER_TAKEN;
     else
-        next = hf__claim_resume(a, hf__now_us());
+        next = checked(a, hf__claim_resume(a, hf__now_us()));
     hf__client_unlock(client);
     return replied ? hf__acquire_on_reply(a) : check_undo(a, next);
+}
+
+void hf__acquire_park(hf__acquire *a)
+{
+    if (a->bounds.has_waited != NULL && a->status != HF_OK)
+        *a->bounds.has_waited = true;
+    if (a->phase == HF__PHASE_REFUSED)
+        a->phase = HF__PHASE_WAIT;
 }
 
 /* Runs on the thread that completes the request. The acquire may be freed as soon as the mutex is unlocked. */
@@ -169,6 +236,7 @@ static void hand_over_done(hf_request *request)
 
     hf__call_note_done(request);
     hf__client_lock(client);
+    HF_ASSERT(a->hand_over == HF__HAND_OVER_SENT, "a hand-over has one reply");
     a->hand_over = HF__HAND_OVER_REPLIED;
     a->wake(a);
     hf__client_unlock(client);
@@ -177,14 +245,15 @@ static void hand_over_done(hf_request *request)
 /* Returns false unless the acquire is asleep and still wants the name. */
 static bool prepare_hand_over(hf__acquire *a, int64_t now_us)
 {
-    bool asleep = a->phase == HF__PHASE_LOCAL_QUEUE || (a->phase == HF__PHASE_WAIT && a->failures == 0 && a->parked);
+    bool asleep = a->phase == HF__PHASE_LOCAL_QUEUE || a->phase == HF__PHASE_WAIT;
 
-    if (!asleep || a->hand_over != HF__HAND_OVER_NONE || hf__claim_is_cancelled(a) || now_us >= a->until_us)
+    if (!asleep || hf__claim_is_cancelled(a) || now_us >= a->until_us)
         return false;
     if (a->waiter.of_name == NULL && !hf__waiters_add(&a->lock->client->waiters, &a->waiter, &a->held->claim))
         return false;
-    hf__claim_send_attempt(a, now_us);
-    a->handed_over = true;
+    (void)hf__claim_send_attempt(a, now_us); /* the releasing thread sends it, and not the driver */
+    if (hf__local_queue_must_yield(a))
+        a->request.attempt.yield = true;
     a->hand_over = HF__HAND_OVER_SENT;
     a->wake_us = HF_NEVER_US; /* the store completes the request by its deadline */
     a->request.owner = a;
@@ -198,10 +267,8 @@ hf__acquire *hf__acquire_hand_over(hf__held_grant *released, int64_t now_us)
 
     if (head == NULL)
         return NULL;
-    head->yields = hf__local_queue_must_yield(head);
     if (!prepare_hand_over(head, now_us)) {
-        head->yields = false; /* the head's own attempt may overtake the release, and must not yield */
-        head->wake(head);
+        head->wake(head); /* its own attempt may overtake the release, so that one does not yield */
         return NULL;
     }
     hf__local_queue_handed_over(head);
@@ -218,9 +285,9 @@ static bool handle_grant_is_lost(const hf_lock *lock)
 
 bool hf__acquire_is_due(const hf__acquire *a, int64_t now_us)
 {
-    if (a->hand_over != HF__HAND_OVER_NONE)
+    if (hf__hand_over_is_pending(a))
         return a->hand_over == HF__HAND_OVER_REPLIED;
-    if (hf__claim_is_cancelled(a) || a->lock->client->closed || now_us >= a->wake_us)
+    if (hf__claim_interruption(a) != HF_OK || now_us >= a->wake_us)
         return true;
     if (a->phase == HF__PHASE_WINDOW)
         return a->entry.state != HF__WINDOW_WAITING;

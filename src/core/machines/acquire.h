@@ -13,14 +13,17 @@
 
 #include "core/machines/claim_steps.h"
 
-/* The three steps. Each returns an enum hf__acquire_next. With `by_handle` the handle owns the grant, whatever its
- * options say. `bounds` may be NULL. */
-int hf__acquire_begin(hf__acquire *acquire, hf_lock *lock, int64_t wait_ms, bool by_handle, const hf__bounds *bounds);
-int hf__acquire_on_reply(hf__acquire *acquire);
-int hf__acquire_on_wake(hf__acquire *acquire);
+/* The three steps. With `by_handle` the handle owns the grant, whatever its options say. `bounds` may be NULL. */
+[[nodiscard]] enum hf__next hf__acquire_begin(hf__acquire *acquire, hf_lock *lock, int64_t wait_ms, bool by_handle,
+                                              const hf__bounds *bounds);
+[[nodiscard]] enum hf__next hf__acquire_on_reply(hf__acquire *acquire);
+[[nodiscard]] enum hf__next hf__acquire_on_wake(hf__acquire *acquire);
 
 /* Call if a driver begins the first request long after hf__acquire_begin(). The lease then counts from now. */
 void hf__acquire_refresh(hf__acquire *acquire);
+
+/* Under the mutex. The driver calls it before each sleep. From then on, a releasing thread may use the request. */
+void hf__acquire_park(hf__acquire *acquire);
 
 /* Under the mutex. Returns true if hf__acquire_on_wake() has work to do. */
 bool hf__acquire_is_due(const hf__acquire *acquire, int64_t now_us);

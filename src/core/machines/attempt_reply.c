@@ -23,7 +23,7 @@ static bool is_provisional(const hf__acquire *a)
            (a->held->once != NULL && a->held->once->terms.counted != a->lock->terms.counted);
 }
 
-int hf__claim_send_final_attempt(hf__acquire *a, int64_t now_us)
+enum hf__next hf__claim_send_final_attempt(hf__acquire *a, int64_t now_us)
 {
     if (now_us >= a->budget_us)
         return hf__claim_out_of_time(a, now_us);
@@ -34,7 +34,7 @@ int hf__claim_send_final_attempt(hf__acquire *a, int64_t now_us)
     return hf__claim_send_attempt(a, now_us);
 }
 
-static int on_granted(hf__acquire *a, int64_t now_us)
+static enum hf__next on_granted(hf__acquire *a, int64_t now_us)
 {
     a->needs_undo = true;
     if (a->lock->client->closed)
@@ -45,7 +45,7 @@ static int on_granted(hf__acquire *a, int64_t now_us)
 }
 
 /* The store has removed the claim (contract 15). Only an attempt that is still on its way could bring it back. */
-int hf__claim_on_marked(hf__acquire *a, const char *period, int64_t now_us)
+enum hf__next hf__claim_on_marked(hf__acquire *a, const char *period, int64_t now_us)
 {
     a->needs_undo = a->held->not_after_us != 0 || a->request.attempt.unanswered;
     a->status = hf__mark_report(&a->mark, a->lock, period, &a->err);
@@ -53,9 +53,9 @@ int hf__claim_on_marked(hf__acquire *a, const char *period, int64_t now_us)
     return hf__claim_give_up(a, now_us);
 }
 
-int hf__claim_on_attempt_reply(hf__acquire *a, int64_t now_us)
+enum hf__next hf__claim_on_attempt_reply(hf__acquire *a, int64_t now_us)
 {
-    a->far_back = false;
+    hf__claim_forget_place(a);
     if (a->request.status == HF_CANCELLED) { /* contract 14 */
         a->status = fail_removed(a->lock, &a->err);
         return hf__claim_give_up(a, now_us);

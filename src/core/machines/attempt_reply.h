@@ -5,12 +5,12 @@
 
 #include "core/machines/claim_steps.h"
 
-int hf__claim_on_attempt_reply(hf__acquire *a, int64_t now_us);
+[[nodiscard]] enum hf__next hf__claim_on_attempt_reply(hf__acquire *a, int64_t now_us);
 
 /* Repeats a granted attempt, now with the whole lease, and counts its try. */
-int hf__claim_send_final_attempt(hf__acquire *a, int64_t now_us);
+[[nodiscard]] enum hf__next hf__claim_send_final_attempt(hf__acquire *a, int64_t now_us);
 
 /* `period` is as for hf__mark_report(). */
-int hf__claim_on_marked(hf__acquire *a, const char *period, int64_t now_us);
+[[nodiscard]] enum hf__next hf__claim_on_marked(hf__acquire *a, const char *period, int64_t now_us);
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The invariants of an acquire:
+ * client/acquire_state.h says what holds in each phase of an acquire. These rules hold in all of them:
  *
  *  - The notification counter is read before the attempt is sent (contract 6).
  *  - A grant's deadline counts from just before the attempt that got it was sent.
@@ -52,13 +52,12 @@ static int64_t backoff_ms(unsigned failures)
 
 /* Returns when a refused claim renews its place in the store's queue. The first renewal comes early by a jitter
  * taken from the claim's id, so that waiters that arrived together do not all renew together. */
-static int64_t place_renewal_us(hf__acquire *a)
+static int64_t place_renewal_us(const hf__acquire *a)
 {
     int64_t third_ms = a->held->claim.lease_ms / RENEWALS_PER_LEASE;
-    int64_t jitter_ms = a->refused ? 0 : third_ms / JITTER_DIVISOR * a->held->claim.id.bytes[0] / 256;
+    int64_t jitter_ms = third_ms / JITTER_DIVISOR * a->held->claim.id.bytes[0] / 256;
 
-    a->refused = true;
-    return hf__after_ms(a->sent_us, third_ms - jitter_ms);
+    return hf__after_ms(a->sent_us, a->standing == HF__STANDING_UNREFUSED ? third_ms - jitter_ms : third_ms);
 }
 
 bool hf__bounds_cancel(const hf__bounds *bounds)
@@ -96,14 +95,14 @@ static void count_end(const hf__acquire *a, int status)
         client->stats.failed++;
 }
 
-static int finish(hf__acquire *a, int status)
+static enum hf__next finish(hf__acquire *a, int status)
 {
     hf_client *client = a->lock->client;
 
     HF_ASSERT(a->phase != HF__PHASE_DONE, "an acquire ends once");
     HF_ASSERT(status == HF_OK || a->partner == NULL, "a partner is released before an acquire fails");
     HF_ASSERT(a->entry.state == HF__WINDOW_OUTSIDE, "an acquire has left the window when it ends");
-    HF_ASSERT(a->hand_over == HF__HAND_OVER_NONE, "an acquire outlasts the attempt of its hand-over");
+    HF_ASSERT(!hf__hand_over_is_pending(a), "an acquire outlasts the attempt of its hand-over");
     HF_ASSERT(status == HF_OK || !a->needs_undo,
               "a claim that may be in the store is released before an acquire fails");
     hf__local_queue_leave(a, NULL);
@@ -121,7 +120,7 @@ static int finish(hf__acquire *a, int status)
     if (a->held != NULL)
         hf__held_grant_unref(a->held);
     free(a->mark.result);
-    if (a->occupies_handle && status != HF_OK) {
+    if (a->occupancy == HF__OCCUPANCY_TAKEN && status != HF_OK) {
         if (a->lock->extension != NULL)
             a->lock->extension->on_failure(a->lock);
         a->lock->occupied = false;
@@ -157,32 +156,40 @@ static bool may_queue(const hf__acquire *a)
     return a->held->claim.lease_ms <= client->watchdog_ms || !hf__client_can(client, HF_CAP_LEASED_PLACE);
 }
 
+void hf__claim_forget_place(hf__acquire *a)
+{
+    if (a->standing == HF__STANDING_FAR_BACK)
+        a->standing = HF__STANDING_REFUSED;
+}
+
 /* Contract 34. If the client's knowledge of the holder is old, this attempt renews it for all waiters. */
 static bool choose_to_stay(hf__acquire *a, int64_t now_us)
 {
     hf__queue_view *view = hf__waiters_view(&a->waiter);
 
-    if (!a->far_back || view == NULL)
+    if (a->standing != HF__STANDING_FAR_BACK || view == NULL)
         return false;
     if (now_us < hf__after_ms(view->asked_us, a->held->claim.lease_ms / VIEWS_PER_LEASE))
         return true;
     view->asked_us = now_us;
-    a->far_back = false;
+    hf__claim_forget_place(a);
     return false;
 }
 
-int hf__claim_send_attempt(hf__acquire *a, int64_t now_us)
+enum hf__next hf__claim_send_attempt(hf__acquire *a, int64_t now_us)
 {
     HF_ASSERT(a->held != NULL && a->held->state == HF__GRANT_CLAIM, "an attempt is for a claim that is not held yet");
+    HF_ASSERT(!hf__hand_over_is_pending(a), "the reply to a hand-over is taken before the next attempt");
     a->phase = HF__PHASE_ATTEMPT;
-    a->far_back = a->far_back && a->seen == a->waiter.count;
+    a->hand_over = HF__HAND_OVER_NONE;
+    if (a->seen != a->waiter.count)
+        hf__claim_forget_place(a);
     a->seen = a->waiter.count;
     hf__held_grant_fill_attempt(a->held, &a->request, hf__claim_request_deadline(a, now_us), now_us);
     a->request.attempt.marked = hf__claim_copy_mark;
     a->request.attempt.queue = a->until_us > now_us && may_queue(a);
     a->request.attempt.may_stay = a->request.attempt.queue && choose_to_stay(a, now_us);
-    a->request.attempt.yield = a->yields || now_us < a->yields_until_us;
-    a->yields = a->handed_over = false;
+    a->request.attempt.yield = now_us < a->yields_until_us;
     a->request.attempt.place_until_us = a->place_until_us;
     a->sent_us = now_us;
     return HF__NEXT_SEND;
@@ -194,11 +201,12 @@ void hf__claim_drop(hf__acquire *a)
     if (a->held != NULL)
         hf__held_grant_unref(a->held);
     a->held = NULL;
-    a->needs_undo = a->refused = a->far_back = false;
+    a->needs_undo = false;
+    a->standing = HF__STANDING_UNREFUSED;
     a->place_until_us = 0;
 }
 
-int hf__claim_send_undo(hf__acquire *a, int64_t now_us)
+enum hf__next hf__claim_send_undo(hf__acquire *a, int64_t now_us)
 {
     HF_ASSERT(a->held != NULL && a->held->state != HF__GRANT_HELD,
               "a grant ends in the client before its undo is sent");
@@ -208,7 +216,7 @@ int hf__claim_send_undo(hf__acquire *a, int64_t now_us)
     return HF__NEXT_SEND;
 }
 
-int hf__claim_give_up(hf__acquire *a, int64_t now_us)
+enum hf__next hf__claim_give_up(hf__acquire *a, int64_t now_us)
 {
     HF_ASSERT(a->status != HF_OK, "an acquire that gives up has a reason");
     hf__window_leave(a->lock->client, &a->entry, false, now_us);
@@ -224,31 +232,31 @@ int hf__claim_give_up(hf__acquire *a, int64_t now_us)
     return hf__claim_send_undo(a, now_us);
 }
 
-int hf__claim_out_of_memory(hf__acquire *a, int64_t now_us)
+enum hf__next hf__claim_out_of_memory(hf__acquire *a, int64_t now_us)
 {
     a->status = hf__fail(&a->err, HF_EEXHAUSTED, "out of memory for a claim");
     return hf__claim_give_up(a, now_us);
 }
 
-bool hf__claim_is_interrupted(hf__acquire *a)
+int hf__claim_interruption(const hf__acquire *a)
 {
     if (hf__claim_is_cancelled(a))
+        return HF_CANCELLED;
+    return a->lock->client->closed ? HF_ECLOSED : HF_OK;
+}
+
+enum hf__next hf__claim_end_wait(hf__acquire *a, int interruption, int64_t now_us)
+{
+    if (interruption == HF_ECLOSED)
+        return hf__claim_on_closed(a, now_us);
+    if (interruption == HF_CANCELLED)
         a->status = hf__fail(&a->err, HF_CANCELLED, "the wait was cancelled");
-    else if (a->lock->client->closed)
-        a->status = hf__fail(&a->err, HF_ECLOSED, "the client was closed");
-    else
-        return false;
-    return true;
+    return hf__claim_give_up(a, now_us);
 }
 
-bool hf__claim_is_over(hf__acquire *a, int64_t now_us)
+static enum hf__next wait_until(hf__acquire *a, int64_t wake_us, enum hf__acquire_phase phase)
 {
-    return hf__claim_is_interrupted(a) || now_us >= a->until_us;
-}
-
-static int wait_until(hf__acquire *a, int64_t wake_us, int phase)
-{
-    a->phase = (uint8_t)phase;
+    a->phase = phase;
     a->wake_us = wake_us < a->until_us ? wake_us : a->until_us;
     return HF__NEXT_SLEEP;
 }
@@ -282,11 +290,11 @@ static void on_admission(hf__window_entry *entry)
 
 /* New work waits for room in the window. An acquire that has a place in a queue, a forced claim or a partner would
  * lose it by waiting. The first attempt may wait beyond until_us, because even HF_NOWAIT gets one. */
-static int attempt_through_window(hf__acquire *a, int64_t now_us)
+static enum hf__next attempt_through_window(hf__acquire *a, int64_t now_us)
 {
     hf_client *client = a->lock->client;
 
-    if (a->serial || a->refused || (a->needs_undo && a->failures == 0) || a->partner != NULL)
+    if (a->serial || a->standing != HF__STANDING_UNREFUSED || (a->needs_undo && a->failures == 0) || a->partner != NULL)
         return hf__claim_send_attempt(a, now_us);
     a->entry.wake = a->bounds.together ? NULL : on_admission;
     if (hf__window_enter(client, &a->entry, HF__WINDOW_ATTEMPT, now_us))
@@ -296,10 +304,8 @@ static int attempt_through_window(hf__acquire *a, int64_t now_us)
     return HF__NEXT_SLEEP;
 }
 
-static int wait_for_window(hf__acquire *a, int64_t now_us)
+static enum hf__next wait_for_window(hf__acquire *a, int64_t now_us)
 {
-    if (hf__claim_is_interrupted(a))
-        return hf__claim_give_up(a, now_us);
     if (a->entry.state == HF__WINDOW_WAITING && now_us < a->wake_us)
         return HF__NEXT_SLEEP;
     if (a->entry.state != HF__WINDOW_WAITING && now_us < a->budget_us)
@@ -313,7 +319,7 @@ static int wait_for_window(hf__acquire *a, int64_t now_us)
 }
 
 /* Registers the acquire for notifications if it may wait, and prepares its first attempt. */
-static int first_attempt(hf__acquire *a, int64_t now_us)
+static enum hf__next first_attempt(hf__acquire *a, int64_t now_us)
 {
     hf__waiters *waiters = &a->lock->client->waiters;
 
@@ -322,7 +328,7 @@ static int first_attempt(hf__acquire *a, int64_t now_us)
     return attempt_through_window(a, now_us);
 }
 
-static int wait_in_local_queue(hf__acquire *a, int64_t now_us)
+static enum hf__next wait_in_local_queue(hf__acquire *a, int64_t now_us)
 {
     if (!hf__local_queue_must_wait(a, now_us))
         return first_attempt(a, now_us);
@@ -330,7 +336,7 @@ static int wait_in_local_queue(hf__acquire *a, int64_t now_us)
     return wait_until(a, hf__local_queue_attempt_us(a), HF__PHASE_LOCAL_QUEUE);
 }
 
-static int refuse_further_claims(hf__acquire *a, int64_t now_us)
+static enum hf__next refuse_further_claims(hf__acquire *a, int64_t now_us)
 {
     a->status = hf__fail(&a->err, HF_EEXHAUSTED,
                          "this client holds %u locks, and cannot renew more in time; release some, or use a longer "
@@ -339,12 +345,12 @@ static int refuse_further_claims(hf__acquire *a, int64_t now_us)
     return hf__claim_give_up(a, now_us);
 }
 
-int hf__claim_begin(hf__acquire *a, hf__held_grant *claim, int64_t now_us)
+enum hf__next hf__claim_begin(hf__acquire *a, hf__held_grant *claim, int64_t now_us)
 {
     hf_lock *lock = a->lock;
 
     HF_ASSERT(a->held == NULL && !a->needs_undo, "an acquire undoes one claim before it makes another");
-    HF_ASSERT(!a->by_handle || a->occupies_handle, "only the handle's occupant has a claim");
+    HF_ASSERT(a->occupancy != HF__OCCUPANCY_WANTED, "only the handle's occupant has a claim");
     a->held = claim;
     if (now_us < lock->client->renewer.behind_until_us && a->partner == NULL && lock->forced == NULL)
         return refuse_further_claims(a, now_us);
@@ -362,7 +368,7 @@ int hf__claim_begin(hf__acquire *a, hf__held_grant *claim, int64_t now_us)
     return wait_in_local_queue(a, now_us);
 }
 
-int hf__claim_out_of_time(hf__acquire *a, int64_t now_us)
+enum hf__next hf__claim_out_of_time(hf__acquire *a, int64_t now_us)
 {
     a->status = hf__fail(&a->err, HF_EUNREACHABLE, "the store's replies came too late to finish the acquire");
     hf__client_name_timeout(a->lock->client, a->begun_us, &a->err);
@@ -384,7 +390,7 @@ void hf__claim_end_undo(hf__acquire *a, int64_t now_us)
     hf__claim_drop(a);
 }
 
-int hf__claim_succeed(hf__acquire *a, int64_t now_us)
+enum hf__next hf__claim_succeed(hf__acquire *a, int64_t now_us)
 {
     hf__held_grant *held = a->held;
 
@@ -400,7 +406,7 @@ int hf__claim_succeed(hf__acquire *a, int64_t now_us)
     return finish(a, HF_OK);
 }
 
-int hf__claim_activate(hf__acquire *a, const hf_verdict *verdict, hf__claim_step *then, int64_t now_us)
+enum hf__next hf__claim_activate(hf__acquire *a, const hf_verdict *verdict, hf__claim_step *then, int64_t now_us)
 {
     hf__held_grant *held = a->held;
     int64_t         lease_ms = verdict->lease_ms < held->claim.lease_ms ? verdict->lease_ms : held->claim.lease_ms;
@@ -418,14 +424,14 @@ int hf__claim_activate(hf__acquire *a, const hf_verdict *verdict, hf__claim_step
     return then(a, now_us);
 }
 
-int hf__claim_on_closed(hf__acquire *a, int64_t now_us)
+enum hf__next hf__claim_on_closed(hf__acquire *a, int64_t now_us)
 {
     a->status = hf__fail(&a->err, HF_ECLOSED, "the client was closed");
     return hf__claim_give_up(a, now_us);
 }
 
 /* The first attempt asked for the whole lease, so that a free name costs one request. */
-static int queue_with_short_lease(hf__acquire *a, int64_t now_us)
+static enum hf__next queue_with_short_lease(hf__acquire *a, int64_t now_us)
 {
     a->held->claim.lease_ms = a->lock->client->watchdog_ms;
     defer_count(a);
@@ -441,10 +447,11 @@ static void note_place(hf__acquire *a)
         view->holder = verdict->holder;
     a->holder = view != NULL ? view->holder : verdict->holder;
     a->place = verdict->place;
-    a->far_back = a->request.attempt.stayed || verdict->place > NEAR_PLACES;
+    a->standing =
+        a->request.attempt.stayed || verdict->place > NEAR_PLACES ? HF__STANDING_FAR_BACK : HF__STANDING_REFUSED;
 }
 
-int hf__claim_on_refused(hf__acquire *a, int64_t now_us)
+enum hf__next hf__claim_on_refused(hf__acquire *a, int64_t now_us)
 {
     const hf_verdict *verdict = &a->request.verdict;
     int64_t           wake_us = hf__after_ms(now_us, verdict->again_ms);
@@ -457,8 +464,9 @@ int hf__claim_on_refused(hf__acquire *a, int64_t now_us)
     a->status = HF_BUSY;
     note_place(a);
     hf__local_queue_save_status(a, now_us);
-    if (hf__claim_is_over(a, now_us))
-        return hf__claim_give_up(a, now_us);
+    int interruption = hf__claim_interruption(a);
+    if (interruption != HF_OK || now_us >= a->until_us)
+        return hf__claim_end_wait(a, interruption, now_us);
     if (!may_queue(a))
         return queue_with_short_lease(a, now_us);
     hf__local_queue_rejoin(a);
@@ -466,8 +474,7 @@ int hf__claim_on_refused(hf__acquire *a, int64_t now_us)
         wake_us = renew_us;
     if (a->request.attempt.yield && a->sent_us >= a->yields_until_us)
         a->yields_until_us = hf__after_ms(now_us, YIELD_MS);
-    a->parked = false; /* no hand-over until the store's watch() has been called */
-    return wait_until(a, a->request.attempt.queue && renew_us < wake_us ? renew_us : wake_us, HF__PHASE_WAIT);
+    return wait_until(a, a->request.attempt.queue && renew_us < wake_us ? renew_us : wake_us, HF__PHASE_REFUSED);
 }
 
 /* Returns true if a retry may succeed soon. */
@@ -482,7 +489,7 @@ static bool outlasts_failure(const hf__acquire *a)
     return is_transient(a->request.status) || (a->status != HF_OK && hf_error_is_temporary(&a->request.err));
 }
 
-int hf__claim_on_failed(hf__acquire *a, int64_t now_us)
+enum hf__next hf__claim_on_failed(hf__acquire *a, int64_t now_us)
 {
     bool goes_on = outlasts_failure(a);
 
@@ -499,19 +506,21 @@ int hf__claim_on_failed(hf__acquire *a, int64_t now_us)
         hf__local_queue_save_status(a, now_us);
     if (a->request.attempt.late && a->failures == 1 && is_transient(a->status) && now_us < a->budget_us)
         return hf__claim_send_attempt(a, now_us); /* the store's clock jumped: even HF_NOWAIT gets a second attempt */
-    if (hf__claim_is_over(a, now_us) || !goes_on)
-        return hf__claim_give_up(a, now_us);
-    return wait_until(a, hf__after_ms(now_us, backoff_ms(a->failures)), HF__PHASE_WAIT);
+    int interruption = hf__claim_interruption(a);
+    if (interruption != HF_OK || now_us >= a->until_us || !goes_on)
+        return hf__claim_end_wait(a, interruption, now_us);
+    return wait_until(a, hf__after_ms(now_us, backoff_ms(a->failures)), HF__PHASE_BACKOFF);
 }
 
 /* A handle-owned lock has one claim at a time. Further acquires wait here and send nothing to the store. */
-static int wait_in_handle_queue(hf__acquire *a, int64_t now_us)
+static enum hf__next wait_in_handle_queue(hf__acquire *a, int64_t now_us)
 {
     hf_lock        *lock = a->lock;
     hf__held_grant *held;
 
     if (!lock->occupied) {
-        lock->occupied = a->occupies_handle = true;
+        lock->occupied = true;
+        a->occupancy = HF__OCCUPANCY_TAKEN;
         if (lock->extension != NULL)
             return lock->extension->begin(a, now_us);
         return hf__claim_begin(a, hf__held_grant_new(lock, lock->number, NULL), now_us);
@@ -522,12 +531,13 @@ static int wait_in_handle_queue(hf__acquire *a, int64_t now_us)
                       hf__fail(&a->err, HF_LOST, "this handle's grant has ended; release it before the next acquire"));
     a->status = HF_BUSY;
     a->holder = lock->client->info;
-    if (hf__claim_is_over(a, now_us))
-        return finish(a, a->status);
+    int interruption = hf__claim_interruption(a);
+    if (interruption != HF_OK || now_us >= a->until_us)
+        return hf__claim_end_wait(a, interruption, now_us);
     return wait_until(a, HF_NEVER_US, HF__PHASE_HANDLE_QUEUE);
 }
 
-int hf__claim_enter(hf__acquire *a, int64_t now_us)
+enum hf__next hf__claim_enter(hf__acquire *a, int64_t now_us)
 {
     hf_lock        *lock = a->lock;
     hf__thread     *thread;
@@ -539,7 +549,7 @@ int hf__claim_enter(hf__acquire *a, int64_t now_us)
     }
     if (hf__claim_is_cancelled(a))
         return finish(a, hf__fail(&a->err, HF_CANCELLED, "the wait was cancelled"));
-    if (a->by_handle) {
+    if (a->occupancy == HF__OCCUPANCY_WANTED) {
         count_wait(a);
         return wait_in_handle_queue(a, now_us);
     }
@@ -553,25 +563,26 @@ int hf__claim_enter(hf__acquire *a, int64_t now_us)
     return hf__claim_begin(a, hf__held_grant_new(lock, hf__thread_number(thread), thread), now_us);
 }
 
-/* The wait ended during a sleep. A member of a local queue that has no status to report sends one attempt. */
-static int end_wait(hf__acquire *a, int64_t now_us)
+/* The time has run out during a sleep. A member of a local queue reports what its queue has last heard from the store.
+ * If there is nothing to report, it sends one attempt. */
+static enum hf__next time_out(hf__acquire *a, int64_t now_us)
 {
-    if (a->phase == HF__PHASE_HANDLE_QUEUE)
-        return finish(a, a->status);
-    if (a->phase == HF__PHASE_LOCAL_QUEUE && a->status == HF_BUSY && !hf__local_queue_load_status(a) &&
-        now_us < a->budget_us)
+    if (a->phase == HF__PHASE_LOCAL_QUEUE && !hf__local_queue_load_status(a) && now_us < a->budget_us)
         return first_attempt(a, now_us);
     return hf__claim_give_up(a, now_us);
 }
 
-int hf__claim_resume(hf__acquire *a, int64_t now_us)
+enum hf__next hf__claim_resume(hf__acquire *a, int64_t now_us)
 {
     if (a->hand_over == HF__HAND_OVER_SENT)
         return HF__NEXT_SLEEP;
+    int interruption = hf__claim_interruption(a);
+    if (interruption != HF_OK)
+        return hf__claim_end_wait(a, interruption, now_us);
     if (a->phase == HF__PHASE_WINDOW)
         return wait_for_window(a, now_us);
-    if (hf__claim_is_over(a, now_us))
-        return end_wait(a, now_us);
+    if (now_us >= a->until_us)
+        return time_out(a, now_us);
     if (a->phase == HF__PHASE_HANDLE_QUEUE)
         return wait_in_handle_queue(a, now_us);
     if (a->phase == HF__PHASE_LOCAL_QUEUE)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* A job claims its period, probes for earlier runs, claims its name, checks its zone, writes its record, and may
- * confirm its period. Each function that returns an int is a step, as in claim_steps.h. */
+ * confirm its period. Its steps are like those of claim_steps.h. */
 #include "jobs/runs/acquire.h"
 
 #include <sys/param.h>
@@ -29,7 +29,7 @@ static hf__job_acquire *job_of(const hf__acquire *a)
 /* ------------------------------------------------------------------ with the name ----------------------------- */
 
 /* No other caller had done the period when the last successful renewal was sent. */
-static int on_period_lost(hf__acquire *a, int64_t now_us)
+static enum hf__next on_period_lost(hf__acquire *a, int64_t now_us)
 {
     hf__job_acquire *job = job_of(a);
 
@@ -57,7 +57,7 @@ static hf__held_grant *new_zone_probe(hf_lock *lock)
     return hf__job_probe_new(lock, hf__job_record_name(name, lock->name, HF_JOB_BEGUN), false);
 }
 
-static int send_zone_probe(hf__acquire *a, int64_t now_us)
+static enum hf__next send_zone_probe(hf__acquire *a, int64_t now_us)
 {
     hf__job_acquire *job = job_of(a);
 
@@ -71,7 +71,7 @@ static int send_zone_probe(hf__acquire *a, int64_t now_us)
     return HF__NEXT_SEND;
 }
 
-static int send_confirmation(hf__acquire *a, int64_t now_us)
+static enum hf__next send_confirmation(hf__acquire *a, int64_t now_us)
 {
     HF_ASSERT(a->partner != NULL && a->needs_undo, "a job confirms its period while it has its name");
     hf__job_acquire_confirm(job_of(a), a->partner, &a->request, hf__claim_request_deadline(a, now_us), now_us);
@@ -81,7 +81,7 @@ static int send_confirmation(hf__acquire *a, int64_t now_us)
 
 /* A record for which there was no time is left to the renewer only now, so that it does not compete with the acquire
  * for a connection. */
-static int begin_run(hf__acquire *a, int64_t now_us)
+static enum hf__next begin_run(hf__acquire *a, int64_t now_us)
 {
     if (a->lock->client->closed)
         return hf__claim_on_closed(a, now_us);
@@ -90,7 +90,7 @@ static int begin_run(hf__acquire *a, int64_t now_us)
 }
 
 /* The record is written. Its release, the entry in the history and the confirmation do not depend on each other. */
-static int send_rest_together(hf__acquire *a, int64_t now_us)
+static enum hf__next send_rest_together(hf__acquire *a, int64_t now_us)
 {
     hf__job_acquire *job = job_of(a);
 
@@ -105,7 +105,7 @@ static int send_rest_together(hf__acquire *a, int64_t now_us)
     return send_confirmation(a, now_us);
 }
 
-static int continue_with_name(hf__acquire *a, int64_t now_us)
+static enum hf__next continue_with_name(hf__acquire *a, int64_t now_us)
 {
     hf__job_acquire *job = job_of(a);
     int64_t          deadline_us = hf__claim_request_deadline(a, now_us);
@@ -139,7 +139,7 @@ static bool probe_has_answer(const hf__acquire *a)
 }
 
 /* A probe that was granted would block the record that comes next, so it is released first, as a record is. */
-static int on_zone_probe_reply(hf__acquire *a, int64_t now_us)
+static enum hf__next on_zone_probe_reply(hf__acquire *a, int64_t now_us)
 {
     hf__job_acquire *job = job_of(a);
     hf__held_grant  *probe = job->zone_probe;
@@ -169,14 +169,14 @@ static int on_zone_probe_reply(hf__acquire *a, int64_t now_us)
 }
 
 /* After a failed confirmation, the name's next attempt leads to another one. */
-static int on_confirmation(hf__acquire *a, int64_t now_us)
+static enum hf__next on_confirmation(hf__acquire *a, int64_t now_us)
 {
     if (!hf__job_acquire_confirmed(job_of(a), a->partner, &a->request, now_us))
         return a->request.status < 0 ? hf__claim_on_failed(a, now_us) : on_period_lost(a, now_us);
     return begin_run(a, now_us);
 }
 
-static int on_reply_with_name(hf__acquire *a, int64_t now_us)
+static enum hf__next on_reply_with_name(hf__acquire *a, int64_t now_us)
 {
     hf__job_acquire *job = job_of(a);
 
@@ -205,7 +205,7 @@ static bool is_probing(const hf__acquire *a)
 }
 
 /* The acquire goes on to its period, to the next probe or to its name. */
-static int next_claim(hf__acquire *a, int64_t now_us)
+static enum hf__next next_claim(hf__acquire *a, int64_t now_us)
 {
     hf__job_acquire *job = job_of(a);
 
@@ -225,7 +225,7 @@ static int next_claim(hf__acquire *a, int64_t now_us)
 }
 
 /* The confirmation counts a try that is not counted yet, and lets the whole lease begin with the run. */
-static int on_period_held(hf__acquire *a, int64_t now_us)
+static enum hf__next on_period_held(hf__acquire *a, int64_t now_us)
 {
     a->partner = hf__held_grant_ref(a->held);
     job_of(a)->must_confirm =
@@ -236,7 +236,7 @@ static int on_period_held(hf__acquire *a, int64_t now_us)
     return next_claim(a, now_us);
 }
 
-static int on_probe_answer(hf__acquire *a, int64_t now_us)
+static enum hf__next on_probe_answer(hf__acquire *a, int64_t now_us)
 {
     hf__job_acquire *job = job_of(a);
     bool             is_marked = a->request.status == HF_OK && a->request.verdict.answer == HF_MARKED;
@@ -251,28 +251,29 @@ static int on_probe_answer(hf__acquire *a, int64_t now_us)
         a->status = status == HF_DONE ? hf__mark_report(&a->mark, a->lock, job->handle->period.label, &a->err) : status;
         return hf__claim_give_up(a, now_us);
     }
-    if (hf__claim_is_interrupted(a))
-        return hf__claim_give_up(a, now_us);
+    int interruption = hf__claim_interruption(a);
+    if (interruption != HF_OK)
+        return hf__claim_end_wait(a, interruption, now_us);
     job->probe.is_answered = true;
     return a->needs_undo ? hf__claim_send_undo(a, now_us) : next_claim(a, now_us);
 }
 
-/* Returns true if the wait must end, because it may have missed its period's mark. */
-static bool period_is_stale(hf__acquire *a, int64_t now_us)
+/* Returns false, and sets the status, if the wait must end because it may have missed its period's mark. */
+static bool check_period(hf__acquire *a, int64_t now_us)
 {
     if (hf__job_acquire_saw_undone(job_of(a), a->sent_us, now_us, &a->err) == HF_OK)
-        return false;
+        return true;
     a->status = a->err.status;
-    return true;
+    return false;
 }
 
-static int on_period_granted(hf__acquire *a, int64_t now_us)
+static enum hf__next on_period_granted(hf__acquire *a, int64_t now_us)
 {
     if (hf__job_skew_check(job_of(a), a->held, now_us, &a->err) != HF_OK) {
         a->status = a->err.status;
         return hf__claim_give_up(a, now_us);
     }
-    if (period_is_stale(a, now_us))
+    if (!check_period(a, now_us))
         return hf__claim_give_up(a, now_us);
     return hf__claim_activate(a, &a->request.verdict, on_period_held, now_us);
 }
@@ -280,11 +281,11 @@ static int on_period_granted(hf__acquire *a, int64_t now_us)
 /* During a wait for the name, the claim on the period may have been broken. */
 static bool has_waited_with_period(const hf__acquire *a, int64_t now_us)
 {
-    return a->refused || a->failures > 0 ||
+    return a->standing != HF__STANDING_UNREFUSED || a->failures > 0 ||
            now_us > hf__after_ms(a->partner->granted_us, a->lock->client->server_timeout_ms);
 }
 
-static int on_granted(hf__acquire *a, int64_t now_us)
+static enum hf__next on_granted(hf__acquire *a, int64_t now_us)
 {
     a->needs_undo = true;
     if (a->lock->client->closed)
@@ -299,21 +300,21 @@ static int on_granted(hf__acquire *a, int64_t now_us)
     return continue_with_name(a, now_us);
 }
 
-static int on_period_refused(hf__acquire *a, int64_t now_us)
+static enum hf__next on_period_refused(hf__acquire *a, int64_t now_us)
 {
-    int next = hf__claim_on_refused(a, now_us);
+    enum hf__next next = hf__claim_on_refused(a, now_us);
 
     if (next != HF__NEXT_SLEEP)
         return next;
     a->wake_us = MIN(a->wake_us, hf__after_ms(now_us, HF_JOB_LOOK_MS));
-    return period_is_stale(a, now_us) ? hf__claim_give_up(a, now_us) : next;
+    return check_period(a, now_us) ? next : hf__claim_give_up(a, now_us);
 }
 
-static int on_attempt_reply(hf__acquire *a, int64_t now_us)
+static enum hf__next on_attempt_reply(hf__acquire *a, int64_t now_us)
 {
     const hf_request *request = &a->request;
 
-    a->far_back = false;
+    hf__claim_forget_place(a);
     if (a->partner == NULL)
         hf__job_skew_note(job_of(a), request, now_us);
     if (is_probing(a) && probe_has_answer(a))
@@ -327,20 +328,23 @@ static int on_attempt_reply(hf__acquire *a, int64_t now_us)
     return hf__claim_on_attempt_reply(a, now_us);
 }
 
-static int on_undo_reply(hf__acquire *a, int64_t now_us)
+static enum hf__next on_undo_reply(hf__acquire *a, int64_t now_us)
 {
     hf__job_acquire *job = job_of(a);
 
     hf__claim_end_undo(a, now_us);
     if ((a->partner != NULL || job->probe.step == HF__PROBE_ZONE) && job->probe.is_answered)
         return next_claim(a, now_us);
-    if (!job->restart || a->partner != NULL || hf__claim_is_over(a, now_us))
+    if (!job->restart || a->partner != NULL)
         return hf__claim_give_up(a, now_us);
+    int interruption = hf__claim_interruption(a);
+    if (interruption != HF_OK || now_us >= a->until_us)
+        return hf__claim_end_wait(a, interruption, now_us);
     job->restart = false;
     return hf__claim_begin(a, hf__job_acquire_claim(job, now_us), now_us);
 }
 
-int hf__job_acquire_begin(hf__acquire *a, int64_t now_us)
+enum hf__next hf__job_acquire_begin(hf__acquire *a, int64_t now_us)
 {
     hf__job_acquire *job = job_of(a);
 
@@ -362,7 +366,7 @@ static void extend_budget(hf__acquire *a, int64_t now_us)
     a->budget_us = MAX(a->budget_us, a->bounds.until_us != 0 ? MIN(budget_us, a->bounds.until_us) : budget_us);
 }
 
-int hf__job_acquire_on_reply(hf__acquire *a, int64_t now_us)
+enum hf__next hf__job_acquire_on_reply(hf__acquire *a, int64_t now_us)
 {
     extend_budget(a, now_us);
     if (a->phase == HF__PHASE_UNDO)

@@ -5,8 +5,8 @@
 
 #include "core/client/acquire_state.h"
 
-int  hf__job_acquire_begin(hf__acquire *a, int64_t now_us);
-int  hf__job_acquire_on_reply(hf__acquire *a, int64_t now_us);
-void hf__job_acquire_on_failure(hf_lock *lock);
+enum hf__next hf__job_acquire_begin(hf__acquire *a, int64_t now_us);
+enum hf__next hf__job_acquire_on_reply(hf__acquire *a, int64_t now_us);
+void          hf__job_acquire_on_failure(hf_lock *lock);
 
 #endif

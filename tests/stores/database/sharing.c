@@ -399,7 +399,7 @@ static bool all_acquires_sleep(hf_client *client)
 
     hf__client_lock(client);
     for (const hf__acquire *a = client->acquires; a != NULL; a = a->client_next)
-        sleep = sleep && a->phase == HF__PHASE_WAIT;
+        sleep = sleep && (a->phase == HF__PHASE_WAIT || a->phase == HF__PHASE_BACKOFF);
     hf__client_unlock(client);
     return sleep;
 }
