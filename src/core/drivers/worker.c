@@ -607,7 +607,7 @@ static int release_op_new(hf__op **op, hf_lock *lock, recipient to)
 
 static void launch_release(hf__op *op)
 {
-    op->step = op->release.held != NULL ? HF__NEXT_SLEEP : HF__NEXT_DONE;
+    op->step = op->release.stage != HF__STAGE_NONE ? HF__NEXT_SLEEP : HF__NEXT_DONE;
     op_launch(op);
 }
 

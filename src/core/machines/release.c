@@ -3,6 +3,9 @@
  * A release has three steps. The grant leaves the table, so that neither the renewer nor another thread finds it.
  * Its lost callback is cancelled or waited for. Then the request goes to the store. The local state is clean
  * whatever the store replies.
+ *
+ * A pair of grants takes the first two steps together, and then has one request after the other. release.h lists
+ * these stages, and advance() moves through them.
  */
 #include "core/machines/release.h"
 
@@ -27,21 +30,44 @@
 
 #define CLOSE_DIVISOR 8 /* a closing client releases one by one if that fits into this fraction of the server timeout */
 
-static void fill_request(hf__release *release, bool completes, int64_t now_us)
+static bool is_downgrade(const hf__release *release)
+{
+    return release->kind == HF__RELEASE_DOWNGRADE;
+}
+
+/* Under the mutex. What release.h says of each stage. */
+static void assert_stage(const hf__release *release)
+{
+    enum hf__release_stage stage = release->stage;
+    bool                   is_own_name = stage == HF__STAGE_SOLE || stage == HF__STAGE_FIRST;
+
+    HF_ASSERT((release->held != NULL) == (is_own_name || stage == HF__STAGE_PARTNER),
+              "a release has a grant until the store's last reply about it");
+    HF_ASSERT(release->held == NULL || release->held->derived != is_own_name, "the derived name is released last");
+    HF_ASSERT((release->partner != NULL) == (stage == HF__STAGE_FIRST), "a partner waits only for the first release");
+    HF_ASSERT(stage <= HF__STAGE_SOLE || (release->lock->extension != NULL && !is_downgrade(release)),
+              "only an extension has a pair, which is never downgraded");
+    HF_ASSERT(release->next == NULL || (is_own_name && !is_downgrade(release) && !release->was_lost),
+              "a hand-over follows the release of a name that was held");
+    HF_ASSERT(release->beside == NULL || stage == HF__STAGE_EPILOGUE,
+              "only an epilogue sends several requests at once");
+}
+
+static void fill_request(hf__release *release, int64_t now_us)
 {
     hf__held_grant *held = release->held;
     hf_client      *client = held->client;
     hf_request     *request = &release->request;
     int64_t         held_ms = (now_us - held->granted_us) / HF_US_PER_MS;
 
-    HF_ASSERT(release->downgrade || held->state == HF__GRANT_RELEASED,
+    HF_ASSERT(is_downgrade(release) || held->state == HF__GRANT_RELEASED,
               "a grant ends in the client before its release is sent");
     hf__held_grant_fill_release(held, request, hf__after_ms(now_us, client->server_timeout_ms));
     release->claim = held->claim;
-    if (release->downgrade)
+    if (is_downgrade(release))
         request->claim = &release->claim;
-    request->release.to_shared = release->downgrade;
-    if (!release->was_lost && !release->downgrade && !completes && held_ms < held->min_hold_ms)
+    request->release.to_shared = is_downgrade(release);
+    if (release->kind == HF__RELEASE_PLAIN && !release->was_lost && held_ms < held->min_hold_ms)
         request->release.keep_ms = held->min_hold_ms - held_ms;
 }
 
@@ -59,9 +85,9 @@ static void vacate_handle(hf__release *release)
 /* Under the mutex. */
 static void end_partner(hf__release *release, int64_t now_us)
 {
+    release->stage = HF__STAGE_FIRST;
     release->partner = release->held->partner;
-    release->extension = release->lock->extension;
-    release->extension->on_end(release, now_us);
+    release->lock->extension->on_end(release, now_us);
     hf__held_grant_end(release->partner, now_us);
 }
 
@@ -73,7 +99,8 @@ static void end_grant(hf__release *release, hf__held_grant *held, int64_t now_us
 
     release->vacates_handle = held->thread == NULL && !client->closed; /* a closed client has no waiters */
     release->held = held;
-    release->completes = completes;
+    release->kind = completes ? HF__RELEASE_COMPLETION : HF__RELEASE_PLAIN;
+    release->stage = HF__STAGE_SOLE;
     if (held->partner != NULL)
         end_partner(release, now_us);
     hf__held_grant_end(held, now_us);
@@ -81,11 +108,11 @@ static void end_grant(hf__release *release, hf__held_grant *held, int64_t now_us
         vacate_handle(release); /* the callback that is awaited below may be in the handle queue */
     hf__callbacks_cancel(client, held, NULL);
     client->stats.released++;
-    if (completes) {
+    if (completes) { /* of a pair, the derived name gets the mark */
         (release->partner != NULL ? release->partner : held)->once->result = release->result;
         release->result = NULL;
     }
-    fill_request(release, completes, hf__now_us());
+    fill_request(release, hf__now_us());
     if (client->closed || release->was_lost || release->request.release.keep_ms > 0)
         hf__local_queue_grant_ended(held);
     else
@@ -102,10 +129,11 @@ static void share_grant(hf__release *release, hf__held_grant *held, int64_t now_
 {
     HF_ASSERT(held->state == HF__GRANT_HELD && held->claim.mode == HF_MODE_EXCLUSIVE,
               "only a held write lock is downgraded");
-    release->downgrade = true;
+    release->kind = HF__RELEASE_DOWNGRADE;
+    release->stage = HF__STAGE_SOLE;
     hf__local_queue_grant_ended(held);
     release->held = hf__held_grant_ref(held);
-    fill_request(release, false, now_us);
+    fill_request(release, now_us);
     held->claim.mode = HF_MODE_SHARED;
     held->pending_downgrade = true;
 }
@@ -143,7 +171,7 @@ static void enter_window(hf__release *release, int64_t now_us)
     hf__window_enter(release->lock->client, &release->entry, HF__WINDOW_RELEASE, now_us);
 }
 
-/* Under the mutex. The local part of one kind of release. It sets release->held if there is a request to send. */
+/* Under the mutex. The local part of one kind of release. It sets the stage if there is a request to send. */
 typedef int local_part_fn(hf__release *release, hf_error *err);
 
 static int fail_not_owner(hf_error *err)
@@ -186,19 +214,21 @@ static int begin(hf__release *release, local_part_fn *local_part, hf_lock *lock,
     hf_client *client = lock->client;
     int        status;
 
-    release->held = release->partner = release->record = NULL;
-    release->extension = NULL;
-    release->beside = NULL;
-    release->status = HF_OK;
-    release->next = NULL;
     release->lock = lock;
+    release->kind = HF__RELEASE_PLAIN;
+    release->stage = HF__STAGE_NONE;
+    release->status = HF_OK;
+    release->was_lost = release->vacates_handle = false;
+    release->held = release->partner = NULL;
     release->result = result;
-    release->was_lost = release->completes = release->downgrade = release->vacates_handle = false;
+    release->next = NULL;
+    release->beside = NULL;
     hf__client_lock(client);
     status = hf__client_enter(client, err);
     if (status == HF_OK) {
         status = local_part(release, err);
-        if (release->held == NULL)
+        assert_stage(release);
+        if (release->stage == HF__STAGE_NONE)
             hf__client_leave(client);
         else
             enter_window(release, hf__now_us());
@@ -257,7 +287,7 @@ static int failure_status(const hf_request *request, hf_error *err)
 /* Under the mutex. Partners have two releases, and a downgrade's grant counts when it is set to lost. */
 static int count_loss(const hf__release *release, hf_error *err)
 {
-    if (release->status != HF_LOST && !release->downgrade)
+    if (release->status != HF_LOST && !is_downgrade(release))
         release->held->client->stats.lost++;
     return lost_status(err);
 }
@@ -279,7 +309,7 @@ static void apply_reply(hf__release *release, int64_t now_us)
 {
     hf__held_grant *held = release->held;
 
-    if (release->downgrade && release->request.status == HF_OK) {
+    if (is_downgrade(release) && release->request.status == HF_OK) {
         held->pending_downgrade = false;
         if (!release->request.verdict.found)
             hf__held_grant_set_lost(held);
@@ -287,7 +317,7 @@ static void apply_reply(hf__release *release, int64_t now_us)
     if (release->request.status == HF_OK) {
         hf__client_note_release(held->client, &release->request, now_us);
         hf__held_grant_unref(held);
-    } else if (release->downgrade && held->state == HF__GRANT_RELEASED) {
+    } else if (is_downgrade(release) && held->state == HF__GRANT_RELEASED) {
         hf__held_grant_unref(held); /* a retry would replace the pending release */
     } else {
         hf__pending_release_add(held, &release->request, now_us);
@@ -306,6 +336,7 @@ static void turn_to_partner(hf__release *release)
     hf__held_grant *partner = release->partner;
     int64_t         now_us = hf__now_us(), deadline_us = release->request.deadline_us;
 
+    release->stage = HF__STAGE_PARTNER;
     release->held = partner;
     release->partner = NULL;
     release->was_lost = release->status == HF_LOST;
@@ -318,35 +349,58 @@ static void turn_to_partner(hf__release *release)
     hf__held_grant_fill_release(partner, &release->request, deadline_us);
 }
 
-/* Under the mutex. Only the mark decides the outcome of a completion. */
+/* Under the mutex. Takes the reply about `held`, and gives up the reference. Only the mark decides the outcome of a
+ * completion. */
 static void settle(hf__release *release, hf_error *err)
 {
     int status = release_status(release, err);
 
     if (status != HF_OK || release->request.release.complete)
         release->status = status;
-    if (status < 0 && !release->downgrade)
+    if (status < 0 && !is_downgrade(release))
         hf__unconfirmed_follow(release->lock, release->held, &release->request);
     apply_reply(release, hf__now_us());
+    release->held = NULL;
 }
 
-/* Under the mutex. Takes a reply, and returns true if another request follows. */
-static bool advance(hf__release *release, hf_error *err)
+/* Under the mutex. Returns true if another request follows. */
+static bool take_reply(hf__release *release, hf_error *err)
 {
     hf_request *request = &release->request;
 
-    release->next = NULL;
-    if (release->record != NULL)
-        return release->extension->on_released(release, request);
-    if (release->partner != NULL) {
+    switch (release->stage) {
+    case HF__STAGE_SOLE:
+        settle(release, err);
+        break;
+    case HF__STAGE_FIRST:
         settle(release, release->partner->once->result == NULL ? err : NULL);
         turn_to_partner(release);
         if (hf__now_us() < request->deadline_us)
             return true;
         request->status = fail_unsent(request);
+        [[fallthrough]];
+    case HF__STAGE_PARTNER:
+        settle(release, err);
+        release->stage = HF__STAGE_EPILOGUE;
+        [[fallthrough]];
+    case HF__STAGE_EPILOGUE:
+        return release->lock->extension->on_released(release, request);
+    case HF__STAGE_NONE:
+        break;
     }
-    settle(release, err);
-    return release->extension != NULL && release->extension->on_released(release, request);
+    return false;
+}
+
+/* Under the mutex. Moves on after a reply, and returns true if another request follows. */
+static bool advance(hf__release *release, hf_error *err)
+{
+    HF_ASSERT(release->stage != HF__STAGE_NONE, "only a release that has a request gets a reply");
+    assert_stage(release);
+    release->next = NULL;
+    if (!take_reply(release, err))
+        release->stage = HF__STAGE_NONE;
+    assert_stage(release);
+    return release->stage != HF__STAGE_NONE;
 }
 
 bool hf__release_on_reply(hf__release *release, hf_error *err)
@@ -390,7 +444,7 @@ static int release_blocking(local_part_fn *local_part, hf_lock *lock, hf__result
 
     release.entry = (hf__window_entry){.wake = NULL}; /* the number of threads limits blocking releases */
     status = begin(&release, local_part, lock, result, err);
-    if (release.held == NULL)
+    if (release.stage == HF__STAGE_NONE)
         return status;
     do
         send_release(lock->client, &release, bound_us);
@@ -475,7 +529,7 @@ static void release_all_of_handle(hf_lock *lock, int64_t bound_us)
     while ((open = hf__client_enter(client, NULL) == HF_OK) && lock->level_count > 0) {
         release = (hf__release){.lock = lock};
         drop_level(&release, NULL);
-        if (release.held == NULL) {
+        if (release.stage == HF__STAGE_NONE) {
             hf__client_leave(client);
             continue;
         }
@@ -507,10 +561,12 @@ void hf__release_and_free(hf_lock *lock)
     hf__client_unref(client);
 }
 
-/* Under the mutex. Ends a grant of a closing client. */
-static void end_all_levels(hf__release *release, hf__held_grant *held)
+/* Under the mutex. Ends a grant of a closing client. The table has both grants of a pair, but only the one on the
+ * handle's own name has levels, and its release takes the derived one with it. */
+static void end_all_levels(hf__release *release, hf__held_grant *grant)
 {
-    int64_t now_us = hf__now_us();
+    hf__held_grant *held = grant->derived ? grant->partner : grant;
+    int64_t         now_us = hf__now_us();
 
     *release = (hf__release){.lock = held->levels.lock};
     release->was_lost = hf__held_grant_is_lost(held, now_us);
@@ -531,10 +587,10 @@ static void release_now(hf_client *client, hf__release *release, int64_t bound_u
 static void leave_to_renewer(hf__release *release, int64_t now_us)
 {
     hf__pending_release_add_unsent(release->held, release->request.release.keep_ms, now_us);
-    if (release->partner != NULL)
-        hf__pending_release_add_unsent(release->partner, 0, now_us);
-    if (release->extension != NULL)
-        release->extension->on_released(release, NULL);
+    if (release->stage != HF__STAGE_FIRST)
+        return;
+    hf__pending_release_add_unsent(release->partner, 0, now_us);
+    release->lock->extension->on_released(release, NULL);
 }
 
 /* Under the mutex. Judges by the last release whether the others would take long, one after the other. */
@@ -564,7 +620,7 @@ void hf__release_all_of_client(hf_client *client, int64_t bound_us)
             hf__release_forget(client->grants);
             continue;
         }
-        end_all_levels(&release, client->grants->derived ? client->grants->partner : client->grants);
+        end_all_levels(&release, client->grants);
         if (side_by_side) {
             leave_to_renewer(&release, now_us);
             continue;
