@@ -159,7 +159,7 @@ static void log_executed(const message *m)
 
     if (r->verb == HF_VERB_ATTEMPT)
         sim_log(letter, "  store: attempt %s: %s", r->claim->name, attempt_text(r, text, sizeof text));
-    else if (r->release.complete)
+    else if (r->verb == HF_VERB_RELEASE && r->release.complete)
         sim_log(letter, "  store: complete %s: %s", r->claim->name, r->verdict.found ? "done" : "nothing");
     else if (r->verb == HF_VERB_RELEASE)
         sim_log(letter, "  store: release %s%s%s: %s", r->claim->name, r->release.to_shared ? " to shared" : "",
