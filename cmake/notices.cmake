@@ -1,11 +1,6 @@
-# Adds the text of --notices to the target holdfast_cli. See cli/common/notices.h.
+# Adds the text of --notices to the target holdfast_cli.
 set(HF_NOTICES "" CACHE FILEPATH "a file with the licences of the libraries in the command, for --notices")
-set(bytes "")
-foreach(file ${PROJECT_SOURCE_DIR}/LICENSE ${HF_NOTICES})
-  file(READ ${file} hex HEX)
-  string(REGEX REPLACE "(..)" "0x\\1," hex "${hex}")
-  string(APPEND bytes "${hex}")
-  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${file})
-endforeach()
-file(CONFIGURE OUTPUT notices.c CONTENT "const unsigned char notices[] = {${bytes}0};\n")
-target_sources(holdfast_cli PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/notices.c)
+target_sources(holdfast_cli PRIVATE ${PROJECT_SOURCE_DIR}/cli/common/notices.c)
+if(HF_NOTICES)
+  set_property(SOURCE ${PROJECT_SOURCE_DIR}/cli/common/notices.c PROPERTY COMPILE_DEFINITIONS NOTICES="${HF_NOTICES}")
+endif()

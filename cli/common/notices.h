@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* The text of --notices. The build writes it from LICENSE, and from the file that HF_NOTICES names. */
+/* The text of --notices: LICENSE, and the file that CMake's option HF_NOTICES names. */
 #ifndef CLI_NOTICES_H
 #define CLI_NOTICES_H
 
