@@ -3,7 +3,11 @@
 # What is built where:  src/ the library   cli/ the command   examples/ tests/ bench/ each their own.
 # Each store is built where its client library is there; scripts/packages/build.txt lists the packages.
 # Inside another project (add_subdirectory, FetchContent) only the library is built, and nothing is installed.
-cmake_minimum_required(VERSION 3.25...4.4) # the Debian packages are built with the CMake of Debian 12
+set(HF_TOOLCHAIN_HINT "docs/operation/install.md says how to get GCC 16 and CMake 4.4 on Debian and Ubuntu.")
+if(CMAKE_VERSION VERSION_LESS 4.4)
+  message(FATAL_ERROR "Holdfast needs CMake 4.4, but this is ${CMAKE_VERSION}. ${HF_TOOLCHAIN_HINT}")
+endif()
+cmake_minimum_required(VERSION 4.4)
 project(holdfast VERSION 0.10.0 DESCRIPTION "Locks that hold across machines" LANGUAGES C)
 
 # On other systems than Linux, the default is what compiles there: the library with two of its stores, and `serve`.
@@ -44,6 +48,7 @@ set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 # A parent project that links the library needs the targets of the libraries below it.
 set(CMAKE_FIND_PACKAGE_TARGETS_GLOBAL ON)
 
+include(cmake/compiler.cmake)
 include(GNUInstallDirs)
 find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)

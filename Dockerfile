@@ -4,7 +4,9 @@
 #
 # To put the command into another image: COPY --from=holdfast /holdfast /usr/local/bin/holdfast
 FROM debian:12 AS build
-RUN apt-get update && apt-get install -y --no-install-recommends gcc make cmake
+# `make static` fetches the compiler for Holdfast. Debian's builds only the tools of the libraries below it.
+RUN apt-get update && apt-get install -y --no-install-recommends gcc make pipx
+RUN PIPX_BIN_DIR=/usr/local/bin pipx install 'cmake==4.4.*'
 COPY . /src
 RUN make -C /src static
 

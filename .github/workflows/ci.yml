@@ -34,6 +34,7 @@ jobs:
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v6
+      - uses: ./.github/actions/toolchain
       - run: make demo
       - run: env --default-signal make test
       - uses: actions/upload-artifact@v7
@@ -51,7 +52,7 @@ jobs:
       image: debian:12
       options: --privileged --init
     steps:
-      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates gcc libc6-dev make cmake git curl bzip2
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates gcc libc6-dev make git curl bzip2
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v6
         with:
@@ -79,8 +80,9 @@ jobs:
     timeout-minutes: 90
     container: debian:12
     steps:
-      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates gcc libc6-dev make cmake git
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates gcc libc6-dev make git curl bzip2
       - uses: actions/checkout@v6
+      - uses: ./.github/actions/toolchain
       - run: make laptop-agents
       - uses: actions/upload-artifact@v7
         with:

@@ -39,7 +39,7 @@ jobs:
     timeout-minutes: 240
     container: debian:12 # the Debian packages need the glibc that they are built with
     steps:
-      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates gcc libc6-dev make cmake git curl bzip2
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates gcc libc6-dev make git curl bzip2
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v6
       - uses: ./.github/actions/languages

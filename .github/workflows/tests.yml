@@ -25,7 +25,7 @@ jobs:
       image: debian:12
       options: --privileged --init # the tests make network namespaces, mount disks, and leave orphans
     steps:
-      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates gcc libc6-dev make cmake git curl bzip2
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates gcc libc6-dev make git curl bzip2
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v6
         with:

@@ -17,7 +17,7 @@ endfunction()
 
 include(CheckLanguage)
 check_language(C)
-need("${CMAKE_C_COMPILER}" "a C compiler" "gcc and libc6-dev")
+need("${CMAKE_C_COMPILER}" "a C compiler" "GCC 16 and libc6-dev")
 enable_language(C)
 set(CMAKE_C_STANDARD 23)
 find_package(Python 3.15 COMPONENTS Interpreter Development.Module ${SKBUILD_SABI_COMPONENT})

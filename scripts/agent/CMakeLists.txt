@@ -1,5 +1,5 @@
 # The project of scripts/build-agent: the command alone, with the library inside, so that it can be copied anywhere.
-cmake_minimum_required(VERSION 3.25...4.4)
+cmake_minimum_required(VERSION 4.4)
 project(holdfast_agent LANGUAGES C)
 
 set(HF_CLI ON CACHE BOOL "")

@@ -2,7 +2,7 @@
 #
 # Each file <dialect>/<name>.* becomes a row of the array. A line "----" ends a row and begins the next. A line
 # "---- <name>" also gives the next row its name. A line "\ir <path>" stands for that file of the same dialect.
-cmake_minimum_required(VERSION 3.25...4.4)
+cmake_minimum_required(VERSION 4.4)
 string(REPLACE "," ";" files "${FILES}")
 set(code "/* Made by guards/embed.cmake. */\n#include \"guards/texts.h\"\n\nconst hf__guard_text ${ARRAY}[] = {\n")
 foreach(file IN LISTS files)

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
 name: Languages
-description: Installs micromamba, and the versions of the languages that the packages need. Debian's are too old.
+description: Installs the toolchain, and the versions of the languages that the packages need. Debian's are too old.
 
 runs:
   using: composite
@@ -24,6 +24,4 @@ runs:
     - uses: stCarolas/setup-maven@v5
       with:
         maven-version: 3.10.3
-    - uses: mamba-org/setup-micromamba@v3
-      with:
-        init-shell: none
+    - uses: ./.github/actions/toolchain

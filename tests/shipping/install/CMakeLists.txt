@@ -15,6 +15,11 @@ if(HF_INSTALL AND NOT HF_SANITIZE AND NOT HF_STATIC)
   endif()
 endif()
 
+if(CMAKE_C_COMPILER_ID STREQUAL GNU)
+  hf_test_command(NAME install-old-tools COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/old-tools
+                  ENV CC=${CMAKE_C_COMPILER} CMAKE=${CMAKE_COMMAND})
+endif()
+
 get_property(private_hiredis TARGET holdfast_objects PROPERTY INTERFACE_SOURCES)
 if(private_hiredis AND HF_TEST_REDIS AND SQLITE_FOUND)
   hf_test(NAME install-own-libraries SOURCES own_libraries.c DB redis)

@@ -2,7 +2,7 @@
 #
 # Comments, empty lines and indents are left out. A line
 # `--#include part.lua` is replaced by that file. The SHA1 is that of the result.
-cmake_minimum_required(VERSION 3.25...4.4)
+cmake_minimum_required(VERSION 4.4)
 string(REPLACE "," ";" names "${SCRIPTS}")
 set(code "/* Made by lua/embed.cmake from the scripts beside it. */\n#include \"stores/redis/protocol/script.h\"\n")
 

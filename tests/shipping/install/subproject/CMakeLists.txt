@@ -1,5 +1,5 @@
 # An external project that fetches Holdfast from a git repository, and has its own targets, tests and installed files.
-cmake_minimum_required(VERSION 3.25...4.4)
+cmake_minimum_required(VERSION 4.4)
 project(parent LANGUAGES C)
 enable_testing()
 
