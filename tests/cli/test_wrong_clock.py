@@ -50,7 +50,9 @@ if not HAS_CLOCK:
         assert box.code("once", "--every=1s", box.name, "false") == 1
         shown = box.run("show", box.name).out.decode()
         assert "MISSED" in shown and f"wrong clock:  {socket.gethostname()} was " in shown
-        assert f'name="{box.name}",host="{socket.gethostname()}"' in box.run("metrics").out.decode()
+        series = f'name="{box.name}",host="{socket.gethostname()}"}} '
+        (line,) = [line for line in box.run("metrics").out.decode().splitlines() if series in line]
+        assert line.startswith("holdfast_job_clock_skew_seconds{") and abs(float(line.split()[-1]) - skew) < HOUR
 
 
 if HAS_CLOCK:

@@ -1,6 +1,8 @@
 # Tests of hf_metrics(), holdfast metrics, holdfast top and --metrics-dir. They use the fixtures of tests/cli.
 # Those that need Prometheus, a large store or all servers are not listed here; the script `run` starts them.
 hf_test(NAME api-metrics SOURCES client.c GUARDS core)
+hf_test(NAME unit-metrics-text SOURCES text.c INTERNAL GUARDS core)
+target_link_options(test_unit-metrics-text PRIVATE LINKER:--wrap=hf_stats,--wrap=hf_prefix_stats,--wrap=hf_process_stats)
 pkg_check_modules(VECTORS_JSON IMPORTED_TARGET jansson)
 if(VECTORS_JSON_FOUND)
   hf_test(NAME api-process-metrics SOURCES process.c LIBS PkgConfig::VECTORS_JSON GUARDS core

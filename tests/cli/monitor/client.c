@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* hf_metrics(): its buffer, and its agreement with hf_stats(). test_metrics.py gives the text to a foreign parser. */
+#include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdint.h>
@@ -109,6 +110,68 @@ static void counts_a_loss_that_only_the_release_finds(void **state)
     assert_true(sample("lost_total") == 1);
 }
 
+static void counts_each_other_outcome(void **state)
+{
+    hf_stop  stop = HF_STOP_INIT;
+    hf_lock *lock, *permit, *stopped;
+
+    assert_int_equal(hf_mutex(&lock, *state, "outcomes", nullptr, nullptr), HF_OK);
+    assert_int_equal(hf_semaphore(&permit, *state, "outcomes", 2, nullptr, nullptr), HF_OK);
+    assert_int_equal(hf_mutex(&stopped, *state, "stopped", nullptr, nullptr), HF_OK);
+    hf_stop_request(&stop);
+    for (int i = 0; i < 2; i++)
+        assert_int_equal(hf_acquire(lock, HF_NOWAIT, nullptr, nullptr), HF_OK);
+    for (int i = 0; i < 2; i++)
+        assert_int_equal(hf_acquire(permit, HF_NOWAIT, nullptr, nullptr), HF_ECONFLICT);
+    for (int i = 0; i < 3; i++)
+        assert_int_equal(hf_acquire_stoppable(stopped, HF_FOREVER, &stop, nullptr, nullptr), HF_CANCELLED);
+    hf_metrics(*state, text, sizeof text);
+    hf_free(stopped);
+    hf_free(permit);
+    hf_free(lock);
+
+    assert_true(sample("acquires_total{outcome=\"reentered\"}") == 1);
+    assert_true(sample("acquires_total{outcome=\"failed\"}") == 2);
+    assert_true(sample("acquires_total{outcome=\"cancelled\"}") == 3);
+}
+
+static void *acquire_and_release(void *lock)
+{
+    if (hf_acquire(lock, 60000, nullptr, nullptr) == HF_OK)
+        hf_release(lock, nullptr);
+    return nullptr;
+}
+
+static double sample_now(hf_client *client, const char *series)
+{
+    hf_metrics(client, text, sizeof text);
+    return sample(series);
+}
+
+static void counts_the_notification_of_a_waiter(void **state)
+{
+    hf_client *other;
+    hf_lock   *held, *awaited;
+    pthread_t  waiter;
+
+    assert_int_equal(hf_open(&other, "memory:metrics", nullptr, nullptr), HF_OK);
+    assert_int_equal(hf_mutex(&held, *state, "awaited", nullptr, nullptr), HF_OK);
+    assert_int_equal(hf_mutex(&awaited, other, "awaited", nullptr, nullptr), HF_OK);
+    assert_true(sample_now(other, "notifications_total") == 0);
+    /* In some rounds, the waiter may find the lock free before it listens. */
+    for (int i = 1; i <= 100 && sample_now(other, "notifications_total") == 0; i++) {
+        assert_int_equal(hf_acquire(held, HF_NOWAIT, nullptr, nullptr), HF_OK);
+        assert_int_equal(pthread_create(&waiter, nullptr, acquire_and_release, awaited), 0);
+        usleep(i * 5000);
+        assert_int_equal(hf_release(held, nullptr), HF_OK);
+        pthread_join(waiter, nullptr);
+    }
+    assert_true(sample_now(other, "notifications_total") > 0);
+    hf_free(awaited);
+    hf_free(held);
+    hf_close(other, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -117,6 +180,8 @@ int main(void)
         cmocka_unit_test(refuses_bad_arguments),
         cmocka_unit_test(counts_what_happened),
         cmocka_unit_test(counts_a_loss_that_only_the_release_finds),
+        cmocka_unit_test(counts_each_other_outcome),
+        cmocka_unit_test(counts_the_notification_of_a_waiter),
     };
 
     return cmocka_run_group_tests(tests, open_client, close_client);

@@ -19,6 +19,8 @@ def test_sums_by_prefix(sandbox):
     samples = scrape(sandbox)
     assert samples["store_up"] == samples["store_scrape_success"] == 1 and samples["store_names"] == 4
     assert 0 < samples["store_round_trip_seconds"] < time.time() - began
+    assert 0 < samples["store_list_seconds"] < time.time() - began and samples["store_jobs_listed"] == 1
+    assert began - 1 <= samples["store_scrape_timestamp_seconds"] <= time.time()
     assert samples.by("prefix", "store_held") == {"order": 2, "stuck": 1, "/var": 1, "(other)": 0}
     assert samples.by("prefix", "store_waiting") == {"order": 2, "stuck": 0, "/var": 0, "(other)": 0}
     held, waited = (samples.by("prefix", f"store_oldest_{who}_age_seconds") for who in ("holder", "waiter"))

@@ -37,6 +37,7 @@ def test_failure_success_busy_and_loss(sandbox):
     assert counters(samples) == [3, 2, 1, 0] and samples["run_last_success_timestamp_seconds"] >= began - 1
     assert samples["run_last_wait_seconds"] >= 0.1 and samples["run_last_hold_seconds"] == 0
     assert samples["run_hold_seconds_total"] >= 0.1
+    assert samples["run_wait_seconds_total"] >= samples["run_last_wait_seconds"]
 
     assert sandbox.code("break", "--yes", "name") == 0 and sandbox.wait(holder) == 79
     samples = run_samples(sandbox)

@@ -360,6 +360,26 @@ static void mysql_says_what_keeps_it_from_taking_over(void **state)
     driver_close(spare);
 }
 
+static void mysql_counts_a_take_over(void **)
+{
+    hf_process_snapshot before = {.size = sizeof before}, after = before;
+
+    if (!dialect_is("mysql"))
+        return;
+    hf_db spare = driver_connect(url, nullptr);
+    must_send(spare, "CALL holdfast_take_over(1)");
+    rival_holds("a");
+    hf_process_stats(&before);
+    must_send(db, "BEGIN");
+    int status = hf_lock_in(db, HF_NAMES("a"), 3000, HF_LOCK_IN_OPTIONS(.spare = spare), &err);
+    assert_true(status == HF_OK || status == HF_BUSY); /* the server may still be rolling the holder back */
+    hf_process_stats(&after);
+    assert_int_equal(after.take_overs - before.take_overs, 1);
+    reconnect(nullptr);
+    must_send(spare, "CALL holdfast_take_over(0)");
+    driver_close(spare);
+}
+
 static int be_ended(hf_tx *tx, void *spare)
 {
     (void)tx;
@@ -451,6 +471,7 @@ int main(int argc, char *argv[])
         cmocka_unit_test_setup(bad_calls_are_refused, reconnect),
         cmocka_unit_test_setup(mysql_needs_no_begin_without_autocommit, reconnect),
         cmocka_unit_test_setup(mysql_says_what_keeps_it_from_taking_over, reconnect),
+        cmocka_unit_test_setup(mysql_counts_a_take_over, reconnect),
         cmocka_unit_test_setup(a_holder_that_was_ended_gets_an_error_and_no_signal, reconnect),
         cmocka_unit_test_setup(each_allocation_may_fail, reconnect),
     };
