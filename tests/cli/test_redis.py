@@ -171,6 +171,13 @@ def test_holdfast_locks_in_the_plain_layout(redis):
     assert len(redis.claims("own")) == 1 and set(locks(redis)) == {"n"}
 
 
+def test_the_plain_layout_has_only_mutexes(redis):
+    redis.use(redis.server.url("?layout=plain"))
+    for option in ("--shared", "--fair", "--permits=2"):
+        refused = redis.run("run", option, "n", "echo", "ran")
+        assert (refused.code, refused.out) == (69, b"") and b"has no " in refused.err, refused.err
+
+
 def test_one_name_is_found_without_a_scan_and_all_without_keys(redis):
     for i in range(30):
         redis.server.command("SET", f"data:{i}", "x")

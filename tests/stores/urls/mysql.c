@@ -18,6 +18,7 @@ static const url_row rows[] = {
     {"Rails", "trilogy" SECURE "?ssl_mode=verify_identity&sslca=<ca>", PLAIN},
     {"Heroku", "mysql" WEB "?reconnect=true", PLAIN},
     {"MariaDB", "mariadb" WEB, PLAIN},
+    {"MySQL", "mysql://web:" SECRET "@<host>,<host>/locks", NULL, "only one host"},
     {"Aiven", "mysql" SECURE "?ssl-mode=REQUIRED", PLAIN, "TLS without verification"},
     {"MySQL", "mysql" SECURE "?ssl-mode=VERIFY_CA&ssl-ca=<ca>", PLAIN},
     {"MySQL", "mysql" SECURE "?ssl-mode=VERIFY_CA&ssl-ca=<other-ca>", NULL, "certificate"},

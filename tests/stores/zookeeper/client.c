@@ -682,6 +682,19 @@ static int session_ms_of(const char *options, int64_t watchdog_ms)
     return ms;
 }
 
+static void a_lock_cannot_become_a_token(void **)
+{
+    hf_client *client = open_directly("");
+    hf_lock   *lock = must_mutex(client, "token", nullptr);
+    char       token[HF_TOKEN_SIZE];
+
+    must_acquire(lock, 20000);
+    assert_status(HF_EUNSUPPORTED, hf_detach(lock, 60000, token, nullptr));
+    must_release(lock);
+    hf_free(lock);
+    close_client(client);
+}
+
 static void the_session_follows_the_watchdog(void **state)
 {
     (void)state;
@@ -709,6 +722,7 @@ int main(void)
         cmocka_unit_test(different_kinds_conflict_in_the_kazoo_layout),
         cmocka_unit_test(a_hand_over_costs_the_same_for_few_and_many),
         cmocka_unit_test(every_kind_heeds_a_polite_break),
+        cmocka_unit_test(a_lock_cannot_become_a_token),
         cmocka_unit_test(the_session_follows_the_watchdog),
     };
 

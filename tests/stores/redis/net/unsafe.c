@@ -134,6 +134,26 @@ static void imitate(const char *replication, const char *crdt)
             .way = PROXY_UP, .what = PROXY_REPLACE, .match = "\r\ncrdt\r\n", .with = text, .with_len = (size_t)len});
 }
 
+/* The wait outlasts max-lease, after which a server with a known age would vote. */
+static void a_server_of_a_redlock_that_hides_its_age_has_no_vote(void **)
+{
+    redis_set *set = redis_set_start(&(redis_set_setup){.count = 3});
+    char       url[200];
+
+    for (int i = 0; i < 3; i++)
+        redis_do(redis_set_of(set, i), "ACL SETUSER default -info");
+    for (int durable = 0; durable <= 1; durable++) {
+        snprintf(url, sizeof url, "redlock://%s?accept-unsafe=yes&%s", redis_set_hosts(set),
+                 durable ? "durable=yes" : "max-lease=1s");
+        hf_client *client = must_connect(url, 0, 0);
+        hf_lock   *lock = must_mutex(client, "job", HF_OPTIONS(.lease_ms = durable ? 60000 : 1000));
+        assert_status(durable ? HF_OK : HF_ENOQUORUM, hf_acquire(lock, durable ? 60000 : 3000, nullptr, nullptr));
+        hf_free(lock);
+        hf_close(client, 0);
+    }
+    redis_set_end(set);
+}
+
 static void one_of_several_masters_is_refused(void **state)
 {
     (void)state;
@@ -154,6 +174,7 @@ int main(void)
         fixture_test(the_master_behind_sentinels_is_checked),
         fixture_test(each_master_of_a_cluster_is_checked),
         fixture_test(the_servers_of_a_redlock_are_checked),
+        fixture_test(a_server_of_a_redlock_that_hides_its_age_has_no_vote),
         fixture_test(one_of_several_masters_is_refused),
     };
 
