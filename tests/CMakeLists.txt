@@ -19,8 +19,9 @@
 # One more label says when a test runs. `make test` runs those with "short", which HF_SHORT_TESTS names below. The gate
 # adds those with "medium", which is the default. LONG gives the label "long", and leaves a test to `make test-all`. So
 # does "repetition" among the GUARDS, which is for cases that other tests run on another store or with fewer callers,
-# and so does "settled", which HF_SETTLED_TESTS gives. Unlike the long tests, these two kinds also run under the
-# sanitizers. If a folder sets HF_TEST_CONFIGURATION, only `ctest -C <that name>` sees its tests.
+# and so does "settled", which HF_SETTLED_TESTS gives. But the gate runs a settled test if its folder has changed since
+# the last release. Unlike the long tests, these two kinds also run under the sanitizers. If a folder sets
+# HF_TEST_CONFIGURATION, only `ctest -C <that name>` sees its tests.
 #
 # Each test runs in its own folder below the build folder (HF_TEST_DIR), and leaves files nowhere else. Its
 # $HOLDFAST_STORE and its state directory are there too, because root's default store cannot be moved. The default timeout
@@ -61,19 +62,20 @@ set(HF_SHORT_TESTS
     "cli-(admin|exit_codes|once|loss|serve|tokens|run_options|every)")
 list(JOIN HF_SHORT_TESTS "|" HF_SHORT_TESTS)
 
-# Costly tests of code that seldom changes. No test of guards or transactions belongs here.
+# Costly tests of code that seldom changes. scripts/suites/settled-pattern selects them by the store in their names, or by
+# their tier.
 set(HF_SETTLED_TESTS
     "api-(memory|sqlite|redis)-(children|soak)"
     "cli-(days|descendants|kill|leaders|leftovers|nested_readers|passwords|redis_failures|self_test|terminal|watching)"
     "cli-(many-marks-sqlite|monitor-screen)"
     "etcd-(cluster|disk|overdue|security)"
     "faults-.*-(clock|long-queue|quiet-logs)"
-    "faults-(mysql|postgresql)-(crowd|freeze|hosts|hot-name|sharing)"
+    "faults-(mysql|postgresql)-(crowd|freeze|hosts|hot-name|operation|sharing)"
     "faults-redis-(acl|failover-.*|hostile|scripts|server-states|switches-.*|tls|waiting)"
     "guards-pgbouncer-lock"
     "pasted-urls-(mysql|postgresql)"
     "torture-(zookeeper|etcd|mysql|postgresql|redlock.*|.*-stalls)"
-    "zookeeper-(command|faults|firewall|follower|nodes|recovery|refusals|tls)")
+    "zookeeper-(command|faults|firewall|follower|limits|nodes|recovery|refusals|tls)")
 
 function(hf_test_command)
   cmake_parse_arguments(PARSE_ARGV 0 T "LONG" "NAME;TIMEOUT" "COMMAND;GUARDS;ENV")

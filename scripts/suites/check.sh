@@ -13,7 +13,17 @@ check_medium() {
     TEST_JOBS=${TEST_JOBS:-$((9 * jobs))} all_of_ctest "$build" -L '^medium$' "$@"
 }
 
-# The tests that the gate leaves out: long ones, repetitions on another store, and costly ones of settled code.
+# The costly tests of settled code, for the folders that have changed since the last release.
+# In the gate, they wait while the suites of the languages compute.
+check_settled() {
+    local pattern
+    pattern=$(scripts/suites/settled-pattern)
+    [ -n "$pattern" ] || { echo "settled: none of their folders has changed since the last release"; return 0; }
+    need tests
+    TEST_JOBS=${TEST_JOBS:-$((3 * jobs))} all_of_ctest "$build" -L '^settled$' -R "$pattern" "$@"
+}
+
+# The long tests, the repetitions on another store, and all costly tests of settled code.
 check_long() {
     need tests
     all_of_ctest "$build" -LE '^(short|medium)$' "$@"
@@ -258,11 +268,11 @@ check_symbols() {
     scripts/lint/check-cycles "$build"
 }
 
-# That .ci/run fails if a stage is skipped, and that a mistake in the sources is never a reason to skip.
+# The verdicts of .ci/run, its choice of settled tests, and that a mistake in the sources is never a reason to skip.
 check_gate() {
     need tools
     PATH=$(scripts/tools/client-tools)
-    [ "${1:-}" != --quick ] || set -- -k 'test_verdicts or stale_lock_file'
+    [ "${1:-}" != --quick ] || set -- -k 'test_verdicts or test_settled or stale_lock_file'
     all_of_pytest /usr/bin/python3 -B -m pytest -q -p no:cacheprovider tests/gate "$@"
 }
 

@@ -13,15 +13,15 @@ STORES = "sqlite redis redlock zookeeper etcd mysql postgresql"
 
 @pytest.fixture
 def run_plan(tmp_path):
-    """Runs a plan in which the suites of transactions exit with this code. Each plan has one of them."""
+    """Runs a plan in which a suite exits with this code. Each plan has one of the suites of transactions."""
 
-    def run_plan(code, *options):
+    def run_plan(code, *options, suite="transactions"):
         scripts = {
             "bin/make": f"printf ' conformance-%s Passed\\n python-package Passed\\n' {STORES} >build/ctest.log",
             "scripts/cache-folder": "pwd",
             "scripts/install-packages": "echo all there",
             "scripts/suites/check-skips": "true",
-            "scripts/run-suite": f'[ "$2" != transactions ] || exit {code}',
+            "scripts/run-suite": f'[ "$2" != {suite} ] || exit {code}',
         }
         for name, body in scripts.items():
             script = tmp_path / name
@@ -55,3 +55,8 @@ def test_the_option_allows_a_skipped_stage(run_plan, plan):
 def test_the_option_allows_no_failure(run_plan):
     ended = run_plan(1, "--allow-skips")
     assert ended.returncode == 1 and "the end of the failed stage" in ended.stdout, ended.stdout
+
+
+def test_the_gate_has_the_settled_tests(run_plan):
+    ended = run_plan(1, suite="settled")
+    assert ended.returncode == 1 and "the end of the failed stage settled" in ended.stdout, ended.stdout

@@ -27,7 +27,7 @@ function(hf_database_tests db)
   hf_test_command(NAME faults-${db} COMMAND test_database_faults ${db} ${PROJECT_SOURCE_DIR}/docs/stores/databases.md
                   ${guards} TIMEOUT 180)
   hf_test_command(NAME faults-${db}-crowd COMMAND test_database_crowd ${db} 3 ${guards} TIMEOUT 120)
-  hf_test_command(NAME faults-${db}-operation COMMAND test_database_operation ${db} ${guards} TIMEOUT 300 LONG)
+  hf_test_command(NAME faults-${db}-operation COMMAND test_database_operation ${db} ${guards} TIMEOUT 300)
   hf_test_command(NAME faults-${db}-lost-replies COMMAND test_database_lost_replies ${db} ${guards} TIMEOUT 180)
   hf_test_command(NAME faults-${db}-sharing COMMAND test_database_sharing ${db} ${guards} TIMEOUT 300)
   hf_test_command(NAME faults-${db}-hot-name COMMAND test_database_hot_name ${db} ${guards} TIMEOUT 300)
@@ -42,9 +42,6 @@ function(hf_database_tests db)
   if(NOT HF_SANITIZE)
     hf_test_command(NAME faults-${db}-clock COMMAND test_database_clock ${db} $<TARGET_FILE:test_skew> ${guards}
                     TIMEOUT 180)
-    # The gate leaves that test out, except for this case.
-    hf_test_command(NAME faults-${db}-rising-fences COMMAND test_database_clock ${db} $<TARGET_FILE:test_skew> ${guards}
-                    TIMEOUT 180 ENV HF_CASE=fences_rise)
   endif()
   if(TARGET test_faults-out-of-memory)
     # libpq would load Kerberos's library, which leaks when one of its allocations fails.

@@ -21,7 +21,7 @@ hf_test(NAME zookeeper-recovery SOURCES recovery.c INTERNAL LIBS test_zookeeper_
 hf_test(NAME zookeeper-refusals SOURCES refusals.c INTERNAL LIBS test_zookeeper_fixture TIMEOUT 240)
 hf_test(NAME zookeeper-firewall SOURCES firewall.c INTERNAL LIBS test_zookeeper_fixture TIMEOUT 240)
 hf_test(NAME zookeeper-tls SOURCES tls.c INTERNAL LIBS test_zookeeper_fixture TIMEOUT 240)
-hf_test(NAME zookeeper-limits SOURCES limits.c INTERNAL LIBS test_zookeeper_fixture TIMEOUT 480 LONG)
+hf_test(NAME zookeeper-limits SOURCES limits.c INTERNAL LIBS test_zookeeper_fixture TIMEOUT 480)
 hf_test(NAME zookeeper-holders SOURCES holders.c INTERNAL LIBS test_zookeeper_fixture TIMEOUT 360 LONG)
 hf_test(NAME zookeeper-marks SOURCES marks.c INTERNAL LIBS test_zookeeper_fixture TIMEOUT 240)
 target_link_options(test_zookeeper-marks PRIVATE -Wl,--wrap=hf__zk_batch_sent)

@@ -13,9 +13,6 @@ foreach(variant plain cluster)
 endforeach()
 if(NOT HF_SANITIZE) # no other library may be preloaded beside a sanitizer
   hf_test(NAME faults-redis-clock SOURCES clock.c LIBS test_redis_fixture TIMEOUT 120 ARGS $<TARGET_FILE:test_skew>)
-  # The gate leaves that test out, except for this case.
-  hf_test_command(NAME faults-redis-rising-fences COMMAND test_faults-redis-clock $<TARGET_FILE:test_skew>
-                  ENV HF_CASE=fences_rise_after_a_small_step_back)
 endif()
 # An entry in a fair queue outlasts its lease by fair-wait.
 if(TARGET test_faults-stopped-processes)
