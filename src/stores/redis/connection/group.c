@@ -42,7 +42,7 @@ static void update_poll(member *m)
         m->due_us = mux->reconnect.pause_us; /* the next connection attempt */
     if (!m->leads || mux->conn == NULL)
         return;
-    if (mux->opening) {
+    if (hf__mux_is_unfinished(mux)) {
         int64_t next_us = hf__connection_poll_for(mux->conn, &m->want);
         m->due_us = next_us < m->due_us ? next_us : m->due_us;
         return;
@@ -105,18 +105,18 @@ static void flush_all(const driver *d)
 static void decide_in_time(driver *d)
 {
     const hf__group *group = d->group;
-    int64_t          now_us = hf__now_us(), linger_us = (now_us - group->started_us) / 2;
 
+    if (atomic_load(group->finished) || !atomic_load(group->ready))
+        return;
+    int64_t now_us = hf__now_us(), linger_us = (now_us - group->started_us) / 2;
     if (d->decide_us == HF_NEVER_US)
         d->decide_us = d->follows ? now_us : now_us + (linger_us < group->linger_us ? linger_us : group->linger_us);
     if (now_us >= d->decide_us)
         group->decide(group->arg);
 }
 
-static bool is_over(driver *d)
+static bool is_over(const driver *d)
 {
-    if (!atomic_load(d->group->finished) && atomic_load(d->group->ready))
-        decide_in_time(d);
     return atomic_load(d->group->finished) || hf__now_us() >= d->group->until_us;
 }
 
@@ -149,12 +149,12 @@ static bool defer_reading(hf__multiplexer *mux)
 {
     const hf__pipeline *queue = &mux->queue;
 
-    if (mux->followers != NULL || mux->conn == NULL || mux->opening || mux->broken || mux->unsent)
+    if (mux->followers != NULL || mux->state != HF__MUX_OPEN || mux->unsent)
         return false;
-    if (queue->head == queue->tail || queue->sent < queue->tail || mux->undriven > queue->head)
+    if (queue->head == queue->tail || queue->sent < queue->tail || mux->plan.undriven > queue->head)
         return false;
-    mux->defer_until_us = hf__now_us() + DEFER_US;
-    if (mux->loop_due_us > mux->defer_until_us)
+    mux->plan.defer_until_us = hf__now_us() + DEFER_US;
+    if (mux->plan.due_us > mux->plan.defer_until_us)
         hf__event_loop_wake(mux->loop, &mux->source);
     return true;
 }
@@ -178,10 +178,11 @@ static void run(driver *d)
 {
     size_t count = d->group->count;
 
-    while (!is_over(d)) {
+    for (decide_in_time(d); !is_over(d); decide_in_time(d)) {
         d->follows = false;
         for (size_t i = 0; i < count; i++)
             step_member(d, &d->members[i]);
+        decide_in_time(d);
         if (is_over(d))
             return;
         flush_all(d);

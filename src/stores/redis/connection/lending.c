@@ -8,8 +8,7 @@
 /* A program that has not read the last reply has no empty queue, and so cannot prolong the lending. */
 static bool is_uncontended(const hf__multiplexer *mux)
 {
-    return mux->queue.tail - mux->queue.head <= 1 && mux->queue.sent == mux->queue.tail && mux->conn != NULL &&
-           !mux->opening && !mux->broken && !mux->unsent;
+    return mux->queue.tail - mux->queue.head <= 1 && mux->queue.sent == mux->queue.tail && mux->state == HF__MUX_OPEN && !mux->unsent;
 }
 
 bool hf__lending_begin(hf__multiplexer *mux)
@@ -18,27 +17,26 @@ bool hf__lending_begin(hf__multiplexer *mux)
     bool    has_time = mux->queue.due_us > until_us + LENDING_US; /* or else a reply could lie unread at its deadline */
 
     if (!is_uncontended(mux))
-        mux->crowded_until_us = until_us;
-    if (mux->borrower == NULL || mux->leading || !has_time || now_us < mux->crowded_until_us) {
+        mux->lending.crowded_until_us = until_us;
+    if (mux->borrower == NULL || mux->leading || !has_time || now_us < mux->lending.crowded_until_us) {
         hf__lending_end(mux);
         return false;
     }
-    if (!mux->is_lent)
-        mux->is_lent = hf__poll_set_add(mux->borrower, hf__connection_fd(mux->conn), true, 0);
-    mux->lent_until_us = until_us;
-    return mux->is_lent;
+    if (!mux->lending.is_active)
+        mux->lending.is_active = hf__poll_set_add(mux->borrower, hf__connection_fd(mux->conn), true, 0);
+    mux->lending.until_us = until_us;
+    return mux->lending.is_active;
 }
 
-bool hf__lending_lasts(hf__multiplexer *mux)
+void hf__lending_review(hf__multiplexer *mux)
 {
-    if (mux->is_lent && (!is_uncontended(mux) || mux->lent_until_us <= hf__now_us()))
+    if (mux->lending.is_active && (!is_uncontended(mux) || mux->lending.until_us <= hf__now_us()))
         hf__lending_end(mux);
-    return mux->is_lent;
 }
 
 void hf__lending_end(hf__multiplexer *mux)
 {
-    if (mux->is_lent)
+    if (mux->lending.is_active)
         hf__poll_set_remove(mux->borrower, hf__connection_fd(mux->conn));
-    mux->is_lent = false;
+    mux->lending.is_active = false;
 }

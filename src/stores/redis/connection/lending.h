@@ -15,8 +15,8 @@
 /* Call it after a command was queued and flushed. Returns whether the program will read the reply. */
 bool hf__lending_begin(hf__multiplexer *mux);
 
-/* Whether the store's event loop must still leave the input alone. If not, it has the input back. */
-bool hf__lending_lasts(hf__multiplexer *mux);
+/* Ends the lending if the store's event loop must have the input back. */
+void hf__lending_review(hf__multiplexer *mux);
 
 /* Call it also before the connection is closed. */
 void hf__lending_end(hf__multiplexer *mux);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Decides which thread does the I/O of multiplexer_io.h. See multiplexer.h, and multiplexer_state.h for the roles.
+ * Decides which thread does the I/O of multiplexer_io.h. Read multiplexer_state.h first: it has the states and the roles.
  *
  * Static functions are called with the mutex held, unless they take it themselves. They may release it temporarily.
  */
@@ -13,6 +13,7 @@
 #include <sys/param.h>
 #include <time.h>
 
+#include "base/assert.h"
 #include "base/error.h"
 #include "base/time/clock.h"
 #include "stores/redis/connection/lending.h"
@@ -47,7 +48,7 @@ static int64_t loop_poll_for(hf__multiplexer *mux, struct pollfd *want)
     if (mux->conn == NULL || (mux->leading && !mux->unsent))
         return due_us;
     stale_us = hf__reconnect_stale_us(&mux->reconnect, hf__multiplexer_answer_due_us(mux));
-    if (mux->opening) {
+    if (hf__mux_is_unfinished(mux)) {
         int64_t next_us = hf__connection_poll_for(mux->conn, want);
         due_us = next_us < due_us ? next_us : due_us;
         return stale_us < due_us ? stale_us : due_us;
@@ -73,8 +74,8 @@ static int64_t loop_poll_for(hf__multiplexer *mux, struct pollfd *want)
  * way. */
 static bool reading_is_deferred(const hf__multiplexer *mux)
 {
-    return !mux->leading && !mux->opening && !mux->broken && !mux->unsent && mux->conn != NULL &&
-           mux->defer_until_us > hf__now_us();
+    return !mux->leading && mux->state == HF__MUX_OPEN && !mux->unsent &&
+           mux->plan.defer_until_us > hf__now_us();
 }
 
 /* Input that no command awaits is left for the next leader. It would wake the loop again and again, so it ends the
@@ -82,16 +83,16 @@ static bool reading_is_deferred(const hf__multiplexer *mux)
 static void end_watch_at_stray_input(hf__multiplexer *mux, const struct pollfd *poll)
 {
     if (poll->revents != 0 && (mux->leading || mux->queue.head == mux->queue.tail))
-        mux->watch_until_us = 0;
+        mux->plan.watch_until_us = 0;
 }
 
 static void watch_if_recently_used(hf__multiplexer *mux, struct pollfd *poll)
 {
-    if (mux->conn == NULL || mux->leading || mux->opening || mux->unsent || mux->watch_until_us <= hf__now_us())
+    if (mux->state != HF__MUX_OPEN || mux->leading || mux->unsent || mux->plan.watch_until_us <= hf__now_us())
         return;
     *poll = (struct pollfd){.fd = hf__connection_fd(mux->conn), .events = POLLIN};
-    mux->loop_due_us = MIN(mux->loop_due_us, mux->watch_until_us);
-    mux->loop_reads = true;
+    mux->plan.due_us = MIN(mux->plan.due_us, mux->plan.watch_until_us);
+    mux->plan.reads = true;
 }
 
 /* Whether all commands are sent, and the event loop will see their replies and deadlines without a wake. */
@@ -99,12 +100,13 @@ static bool loop_is_prepared(hf__multiplexer *mux)
 {
     struct pollfd want;
 
-    return mux->loop_reads && mux->queue.sent == mux->queue.tail && mux->loop_due_us <= loop_poll_for(mux, &want);
+    return mux->plan.reads && mux->queue.sent == mux->queue.tail && mux->plan.due_us <= loop_poll_for(mux, &want);
 }
 
-/* Does the I/O that is possible without a wait. No other thread may be the leader. */
+/* Does the I/O that is possible without a wait. The caller sees to it that the event loop knows of work that is left. */
 static void lead_once(hf__multiplexer *mux)
 {
+    HF_ASSERT(!mux->leading, "there is one leader at most");
     mux->leading = true;
     hf__multiplexer_step(mux, 0, true);
     hf__multiplexer_flush(mux); /* what has gathered meanwhile */
@@ -118,27 +120,27 @@ static int64_t loop_step(void *arg, struct pollfd *poll)
     hf__multiplexer *mux = arg;
 
     pthread_mutex_lock(&mux->mutex);
-    mux->loop_reads = false;
+    mux->plan.reads = false;
     end_watch_at_stray_input(mux, poll);
     hf__multiplexer_expire(mux);
-    if (hf__lending_lasts(mux) || reading_is_deferred(mux)) {
+    hf__lending_review(mux);
+    if (mux->lending.is_active || reading_is_deferred(mux)) {
         poll->fd = -1;
-        mux->loop_due_us = MIN(mux->is_lent ? mux->lent_until_us : mux->defer_until_us, mux->queue.due_us);
+        mux->plan.due_us = MIN(mux->lending.is_active ? mux->lending.until_us : mux->plan.defer_until_us, mux->queue.due_us);
         pthread_mutex_unlock(&mux->mutex);
-        return mux->loop_due_us;
+        return mux->plan.due_us;
     }
     if (mux->leading)
         hf__multiplexer_flush(mux);
-    else if (mux->queue.head < mux->queue.tail || mux->opening || mux->broken)
+    else if (hf__mux_has_work(mux))
         lead_once(mux);
-    mux->loop_due_us = loop_poll_for(mux, poll);
+    mux->plan.due_us = loop_poll_for(mux, poll);
     watch_if_recently_used(mux, poll);
     /* There is work but no descriptor to poll: a connection must be opened, or a broken one torn down. */
-    if (!mux->leading && (mux->broken || (mux->conn == NULL && mux->queue.head < mux->queue.tail)))
-        mux->loop_due_us =
-            mux->broken || mux->reconnect.pause_us < mux->loop_due_us ? mux->reconnect.pause_us : mux->loop_due_us;
+    if (!mux->leading && (hf__mux_is_given_up(mux) || (mux->conn == NULL && hf__mux_has_work(mux))))
+        mux->plan.due_us = MIN(mux->plan.due_us, mux->reconnect.pause_us);
     pthread_mutex_unlock(&mux->mutex);
-    return mux->loop_due_us;
+    return mux->plan.due_us;
 }
 
 /* ---- opening and closing ---- */
@@ -157,7 +159,7 @@ static hf__multiplexer *mux_new(const hf__redis_config *config, hf__endpoint *en
     mux->source.step = loop_step;
     mux->source.arg = mux;
     mux->late_source = (hf__event_source){.step = hf__multiplexer_late_step, .arg = mux};
-    mux->loop_due_us = HF_NEVER_US;
+    mux->plan.due_us = HF_NEVER_US;
     pthread_mutex_init(&mux->mutex, NULL);
     hf__pipeline_init(&mux->queue);
     /* Until the server reports its time, assume that it has the same wall clock. */
@@ -187,6 +189,7 @@ int hf__multiplexer_new(hf__multiplexer **result, const hf__redis_config *config
         free_mux(mux);
         return status;
     }
+    mux->state = HF__MUX_OPENING;
     hf__multiplexer_on_connected(mux);
     atomic_store(&mux->generation, 0);
     hf__event_loop_add(loop, &mux->source);
@@ -232,7 +235,7 @@ void hf__multiplexer_shutdown(hf__multiplexer *mux)
     hf__event_loop_remove(mux->loop, &mux->late_source);
     pthread_mutex_lock(&mux->mutex);
     mux->closing = true;
-    if (mux->conn != NULL && !mux->opening && mux->leading)
+    if (hf__mux_has_opened(mux) && mux->leading)
         hf__connection_interrupt(mux->conn);
     pthread_mutex_unlock(&mux->mutex);
     drain(mux);
@@ -243,6 +246,7 @@ void hf__multiplexer_free(hf__multiplexer *mux)
     if (mux == NULL)
         return;
     hf__multiplexer_shutdown(mux);
+    HF_ASSERT(!mux->leading && !mux->sending && mux->followers == nullptr, "no thread uses a multiplexer that is freed");
     if (mux->queue.head < mux->queue.sent)
         hf__connection_reset(mux->conn);
     else
@@ -268,17 +272,17 @@ static bool enqueue(hf__multiplexer *mux, hf__command *const *commands, size_t c
 static bool must_wake_loop(hf__multiplexer *mux, bool is_lent)
 {
     if (is_lent)
-        return mux->loop_reads || MIN(mux->lent_until_us, mux->queue.due_us) < mux->loop_due_us;
-    return mux->leading ? mux->queue.due_us < mux->loop_due_us : !loop_is_prepared(mux);
+        return mux->plan.reads || MIN(mux->lending.until_us, mux->queue.due_us) < mux->plan.due_us;
+    return mux->leading ? mux->queue.due_us < mux->plan.due_us : !loop_is_prepared(mux);
 }
 
 /* Sends the commands that no caller drives, or makes sure that the event loop does. */
 static void send_undriven(hf__multiplexer *mux)
 {
-    mux->undriven = mux->queue.tail;
-    mux->defer_until_us = 0;
-    mux->watch_until_us = hf__now_us() + WATCH_US;
-    if (is_busy(mux) && mux->loop_due_us <= hf__now_us() + GATHER_US)
+    mux->plan.undriven = mux->queue.tail;
+    mux->plan.defer_until_us = 0;
+    mux->plan.watch_until_us = hf__now_us() + WATCH_US;
+    if (is_busy(mux) && mux->plan.due_us <= hf__now_us() + GATHER_US)
         return;
     if (!mux->leading)
         hf__multiplexer_check_idle(mux);
@@ -394,12 +398,14 @@ int hf__multiplexer_share_input(hf__multiplexer *mux, int fd)
 void hf__multiplexer_read_input(hf__multiplexer *mux)
 {
     pthread_mutex_lock(&mux->mutex);
-    bool was_lent = mux->is_lent;
-    if (hf__lending_lasts(mux) && !mux->leading && mux->queue.head < mux->queue.sent)
+    bool was_lent = mux->lending.is_active;
+    hf__lending_review(mux);
+    if (mux->lending.is_active && !mux->leading && mux->queue.head < mux->queue.sent)
         lead_once(mux);
     else
         hf__lending_end(mux);
-    if (was_lent && !hf__lending_lasts(mux) && mux->queue.head < mux->queue.tail)
+    hf__lending_review(mux);
+    if (was_lent && !mux->lending.is_active && mux->queue.head < mux->queue.tail)
         hf__event_loop_wake(mux->loop, &mux->source);
     pthread_mutex_unlock(&mux->mutex);
 }
@@ -440,7 +446,7 @@ bool hf__multiplexer_is_open(hf__multiplexer *mux)
     bool open;
 
     pthread_mutex_lock(&mux->mutex);
-    open = mux->conn != NULL && !mux->opening && !mux->broken;
+    open = mux->state == HF__MUX_OPEN;
     pthread_mutex_unlock(&mux->mutex);
     return open;
 }
@@ -451,8 +457,7 @@ void hf__multiplexer_reconnect(hf__multiplexer *mux, const char *reason)
 
     pthread_mutex_lock(&mux->mutex);
     hf__fail(&err, HF_EUNREACHABLE, "the Redis server %s %s", mux->address, reason);
-    if (!mux->opening)
-        hf__multiplexer_set_broken(mux, &err);
+    hf__multiplexer_give_up(mux, HF__MUX_BROKEN, &err);
     if (!mux->leading)
         hf__event_loop_wake(mux->loop, &mux->source);
     pthread_mutex_unlock(&mux->mutex);
@@ -461,8 +466,7 @@ void hf__multiplexer_reconnect(hf__multiplexer *mux, const char *reason)
 void hf__multiplexer_switch_server(hf__multiplexer *mux, const hf_error *cause)
 {
     pthread_mutex_lock(&mux->mutex);
-    hf__multiplexer_set_broken(mux, cause);
-    mux->server_moved = mux->conn != NULL;
+    hf__multiplexer_leave_server(mux, cause);
     mux->previous.server_moved = true;
     hf__pipeline_forget_late(&mux->queue);
     hf__reconnect_reset(&mux->reconnect);
@@ -505,14 +509,14 @@ int64_t hf__multiplexer_round_trip_us(const hf__multiplexer *mux)
     return atomic_load(&mux->round_trip_us);
 }
 
-bool hf__multiplexer_first_use(hf__multiplexer *mux, const hf__script *script)
+bool hf__multiplexer_take_first_use(hf__multiplexer *mux, const hf__script *script)
 {
     uint64_t bit = UINT64_C(1) << script->index;
 
     return (atomic_load(&mux->scripts_used) & bit) == 0 && (atomic_fetch_or(&mux->scripts_used, bit) & bit) == 0;
 }
 
-bool hf__multiplexer_must_reload(hf__multiplexer *mux, const hf__script *script, int64_t sent_us)
+bool hf__multiplexer_take_reload(hf__multiplexer *mux, const hf__script *script, int64_t sent_us)
 {
     if (atomic_load(&mux->reloaded_us[script->index]) > sent_us)
         return false;

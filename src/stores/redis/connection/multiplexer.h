@@ -98,11 +98,11 @@ uint64_t hf__multiplexer_generation(const hf__multiplexer *mux);
 int64_t hf__multiplexer_round_trip_us(const hf__multiplexer *mux);
 
 /* Returns true for the first call with this script since a connection opened or failed. The server may lack it. */
-bool hf__multiplexer_first_use(hf__multiplexer *mux, const hf__script *script);
+bool hf__multiplexer_take_first_use(hf__multiplexer *mux, const hf__script *script);
 
 /* Call after NOSCRIPT. Returns true if the caller must send the source, and false if another has done so since
  * sent_us. A source with each command of a burst would swamp a slow link. */
-bool hf__multiplexer_must_reload(hf__multiplexer *mux, const hf__script *script, int64_t sent_us);
+bool hf__multiplexer_take_reload(hf__multiplexer *mux, const hf__script *script, int64_t sent_us);
 
 /* The latest estimate of the server's clock minus hf__now_us(), in microseconds. */
 int64_t hf__multiplexer_offset_us(const hf__multiplexer *mux);

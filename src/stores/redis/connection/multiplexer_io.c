@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <sys/param.h>
 
+#include "base/assert.h"
 #include "base/error.h"
 #include "base/time/clock.h"
 #include "stores/net/socket.h"
@@ -26,10 +27,45 @@
 #define PAUSE_MS 50      /* between connection attempts while commands wait for a new address */
 #define PAUSE_POLL_MS 10 /* how often the leader checks whether the pause has ended */
 
+/* ---- states ---- */
+
+/* All transitions. See multiplexer_state.h for their meaning. */
+static bool may_follow(enum hf__mux_state from, enum hf__mux_state to)
+{
+    switch (from) {
+    case HF__MUX_CLOSED:
+    case HF__MUX_DOWN:
+        return to == HF__MUX_OPENING || to == HF__MUX_OPEN || to == HF__MUX_DOWN;
+    case HF__MUX_OPENING:
+        return to == HF__MUX_OPEN || to == HF__MUX_CALLED_OFF || to == HF__MUX_DOWN;
+    case HF__MUX_OPEN:
+        return to == HF__MUX_BROKEN || to == HF__MUX_SILENT || to == HF__MUX_CLOSED;
+    case HF__MUX_BROKEN:
+    case HF__MUX_SILENT:
+        return to == HF__MUX_MOVED || to == HF__MUX_CLOSED;
+    case HF__MUX_MOVED:
+        return to == HF__MUX_CLOSED;
+    case HF__MUX_CALLED_OFF:
+        return to == HF__MUX_CLOSED || to == HF__MUX_DOWN;
+    }
+    return false;
+}
+
+static void enter(hf__multiplexer *mux, enum hf__mux_state state)
+{
+    HF_ASSERT(may_follow(mux->state, state), "a multiplexer makes only the transitions of may_follow()");
+    mux->state = state;
+    HF_ASSERT((mux->conn == nullptr) == (state == HF__MUX_CLOSED || state == HF__MUX_DOWN),
+              "only CLOSED and DOWN have no connection");
+    HF_ASSERT(hf__mux_has_opened(mux) || (!mux->sending && !mux->unsent && !mux->lending.is_active),
+              "only a connection that has opened is written to or lent");
+}
+
 /* ---- completing ---- */
 
 void hf__multiplexer_remove_follower(hf__multiplexer *mux, hf__follower *follower)
 {
+    HF_ASSERT(follower->listed, "a follower is woken once");
     DL_DELETE(mux->followers, follower);
     follower->listed = false;
 }
@@ -62,7 +98,7 @@ void hf__multiplexer_pass_lead(hf__multiplexer *mux)
     if (mux->leading)
         return;
     if (next == NULL) {
-        if (mux->queue.head < mux->queue.tail || mux->opening || mux->broken)
+        if (hf__mux_has_work(mux))
             hf__event_loop_wake(mux->loop, &mux->source);
         return;
     }
@@ -144,9 +180,9 @@ void hf__multiplexer_expire(hf__multiplexer *mux)
     if (list == NULL)
         return;
     hf__fail(&err, HF_EUNREACHABLE, "the Redis server %s did not answer in time", mux->address);
-    if (mux->conn == NULL || mux->opening)
+    if (!hf__mux_has_opened(mux))
         describe_no_connection(mux, &err);
-    else if (awaits_replicas(mux))
+    else if (awaits_replicas(mux) || hf__now_us() < mux->held_until_us)
         hf__fail(
             &err, HF_EUNREACHABLE,
             "the Redis server %s is still waiting for its replicas to confirm earlier requests; check the replicas",
@@ -156,23 +192,36 @@ void hf__multiplexer_expire(hf__multiplexer *mux)
 
 /* ---- losing a connection ---- */
 
-/* Makes the connection unusable. The leader tears it down. */
-void hf__multiplexer_set_broken(hf__multiplexer *mux, const hf_error *cause)
+void hf__multiplexer_give_up(hf__multiplexer *mux, enum hf__mux_state state, const hf_error *cause)
 {
-    if (mux->conn == NULL || mux->broken)
+    if (mux->state != HF__MUX_OPEN)
         return;
-    mux->broken = true;
+    enter(mux, state);
     mux->cause = *cause;
     atomic_store(&mux->scripts_used, 0);
-    if (!mux->opening && !mux->silent)
-        hf__connection_interrupt(mux->conn);
+    if (state == HF__MUX_BROKEN)
+        hf__connection_interrupt(mux->conn); /* the leader may be waiting for input */
 }
 
-static void forget_conn(hf__multiplexer *mux)
+void hf__multiplexer_leave_server(hf__multiplexer *mux, const hf_error *cause)
+{
+    hf__multiplexer_give_up(mux, HF__MUX_BROKEN, cause);
+    if (mux->state == HF__MUX_OPENING) {
+        enter(mux, HF__MUX_CALLED_OFF);
+        mux->cause = *cause;
+        atomic_store(&mux->scripts_used, 0);
+    } else if (mux->state == HF__MUX_BROKEN || mux->state == HF__MUX_SILENT) {
+        enter(mux, HF__MUX_MOVED);
+    }
+}
+
+/* `state` is CLOSED or DOWN. The caller disposes of the connection. */
+static void forget_conn(hf__multiplexer *mux, enum hf__mux_state state)
 {
     hf__lending_end(mux);
     mux->conn = NULL;
-    mux->opening = mux->broken = mux->silent = mux->server_moved = mux->unsent = mux->loop_reads = false;
+    mux->unsent = mux->plan.reads = false;
+    enter(mux, state);
 }
 
 static void drop_previous(hf__multiplexer *mux)
@@ -194,10 +243,10 @@ static bool is_worth_keeping(const hf__multiplexer *mux)
 {
     if (mux->undone > mux->queue.head)
         return false;
-    return mux->silent && !mux->server_moved && !hf__pipeline_awaits_late(&mux->queue);
+    return mux->state == HF__MUX_SILENT && !hf__pipeline_awaits_late(&mux->queue);
 }
 
-/* The leader tears down a broken connection. Sent commands fail with an unknown outcome, and unsent ones wait for
+/* The leader tears down a connection that was given up. Sent commands fail with an unknown outcome, and unsent ones wait for
  * the next connection. The reset comes first, so that the server does not run commands that it has not read yet. A
  * silent connection is kept. */
 static void tear_down(hf__multiplexer *mux)
@@ -206,7 +255,7 @@ static void tear_down(hf__multiplexer *mux)
     hf__command    *list;
     hf_error        cause = mux->cause;
 
-    if (conn == NULL || !mux->broken)
+    if (!hf__mux_is_given_up(mux))
         return;
     if (mux->sending) { /* the sender never blocks, so this is brief */
         pthread_mutex_unlock(&mux->mutex);
@@ -220,7 +269,7 @@ static void tear_down(hf__multiplexer *mux)
         hf__pipeline_await_late(&mux->queue);
         hf__event_loop_wake(mux->loop, &mux->late_source);
     }
-    forget_conn(mux);
+    forget_conn(mux, HF__MUX_CLOSED);
     mux->blocked = mux->undone = 0;
     list = hf__pipeline_take_sent(&mux->queue);
     hf__connection_set_stale(conn); /* `conn` may be freed once the mutex is released */
@@ -260,7 +309,7 @@ static void sleep_in_pause(hf__multiplexer *mux, int64_t now_us, int64_t until_u
 /* The rate limit was hit. If the last attempt failed, the server counts as still down. Otherwise the commands wait. */
 static void throttle_connect(hf__multiplexer *mux)
 {
-    if (mux->connect_failed)
+    if (mux->state == HF__MUX_DOWN)
         pause_or_fail(mux);
     else
         mux->reconnect.pause_us = hf__reconnect_allowed_us(&mux->reconnect);
@@ -282,7 +331,7 @@ static void start_connect(hf__multiplexer *mux, int64_t until_us)
     }
     hf__reconnect_count_attempt(&mux->reconnect, now_us);
     mux->conn = hf__connection_new(mux->config, mux->endpoint, hf__after_ms(now_us, mux->config->server_timeout_ms));
-    mux->opening = mux->conn != NULL;
+    enter(mux, mux->conn != NULL ? HF__MUX_OPENING : HF__MUX_DOWN);
     mux->started_us = now_us;
     if (mux->conn != NULL)
         return;
@@ -292,7 +341,8 @@ static void start_connect(hf__multiplexer *mux, int64_t until_us)
 
 void hf__multiplexer_on_connected(hf__multiplexer *mux)
 {
-    mux->opening = mux->connect_failed = false;
+    HF_ASSERT(mux->queue.head == mux->queue.sent, "no reply is due on a new connection");
+    enter(mux, HF__MUX_OPEN);
     mux->previous.replaced = true;
     if (hf__pipeline_awaits_late(&mux->queue))
         hf__event_loop_wake(mux->loop, &mux->late_source);
@@ -319,11 +369,11 @@ static void resume_previous(hf__multiplexer *mux)
         return;
     if (!mux->previous.has_renewed && !hf__pipeline_has_renewal(&mux->queue))
         return;
-    hf__connection_reset(mux->conn); /* it is still opening, if there is one */
-    forget_conn(mux);
+    HF_ASSERT(!hf__mux_has_opened(mux), "a connection that has opened replaces the previous one for good");
+    hf__connection_reset(mux->conn);
     mux->conn = mux->previous.conn;
+    enter(mux, HF__MUX_OPEN);
     mux->previous = (hf__silent_connection){.conn = NULL};
-    mux->connect_failed = false;
     mux->reconnect.pause_us = 0;
 }
 
@@ -332,9 +382,11 @@ int64_t hf__multiplexer_answer_due_us(const hf__multiplexer *mux)
 {
     int64_t trip_us = atomic_load(&mux->round_trip_us);
 
-    if (mux->endpoint->on_stale == NULL || (mux->queue.head == mux->queue.sent && !mux->opening))
+    if (mux->endpoint->on_stale == NULL)
         return HF_NEVER_US;
-    return mux->opening ? mux->started_us + HF__OPENING_TRIPS * trip_us : mux->last_reply_us + trip_us;
+    if (mux->state == HF__MUX_OPENING)
+        return mux->started_us + HF__OPENING_TRIPS * trip_us;
+    return mux->queue.head < mux->queue.sent ? mux->last_reply_us + trip_us : HF_NEVER_US;
 }
 
 static void set_stale_if_silent(hf__multiplexer *mux)
@@ -369,14 +421,13 @@ static void continue_connect(hf__multiplexer *mux, int64_t until_us)
     pthread_mutex_lock(&mux->mutex);
     if (gained_us > 0)
         hf__pipeline_postpone(&mux->queue, gained_us);
-    if (state == HF__CONNECTION_OPEN && !mux->broken)
+    if (state == HF__CONNECTION_OPEN && mux->state == HF__MUX_OPENING)
         hf__multiplexer_on_connected(mux);
     else if (state == HF__CONNECTION_OPENING)
         set_stale_if_silent(mux);
     if (state >= 0)
         return;
-    forget_conn(mux);
-    mux->connect_failed = true;
+    forget_conn(mux, HF__MUX_DOWN);
     mux->cause = err;
     pause_or_fail(mux);
 }
@@ -389,6 +440,7 @@ static bool buffer_commands(hf__multiplexer *mux)
     hf__command *command;
     size_t       bytes = 0;
 
+    HF_ASSERT(mux->sending && mux->state == HF__MUX_OPEN, "only the sender sends, and only on an open connection");
     if (mux->queue.head < mux->blocked || !hf__pipeline_end_batch(&mux->queue, &mux->info))
         return false;
     if (mux->queue.head == mux->queue.sent) { /* no reply was outstanding */
@@ -415,7 +467,7 @@ void hf__multiplexer_flush(hf__multiplexer *mux)
     hf_error        err;
     int             status = HF_OK;
 
-    if (mux->sending || conn == NULL || mux->opening || mux->broken)
+    if (mux->sending || mux->state != HF__MUX_OPEN)
         return;
     if (!mux->unsent && hf__pipeline_unsent(&mux->queue) == NULL)
         return;
@@ -425,13 +477,13 @@ void hf__multiplexer_flush(hf__multiplexer *mux)
         status = hf__connection_flush(conn, &err);
         pthread_mutex_lock(&mux->mutex);
         mux->unsent = status == HF_OK && hf__connection_has_unsent(conn);
-        if (status < 0 || mux->unsent || mux->broken)
+        if (status < 0 || mux->unsent || mux->state != HF__MUX_OPEN)
             break;
     }
     mux->sending = false;
     if (status < 0)
-        hf__multiplexer_set_broken(mux, &err);
-    if (mux->unsent || mux->broken)
+        hf__multiplexer_give_up(mux, HF__MUX_BROKEN, &err);
+    if (mux->unsent || hf__mux_is_given_up(mux))
         hf__event_loop_wake(mux->loop, &mux->source);
 }
 
@@ -441,11 +493,11 @@ void hf__multiplexer_check_idle(hf__multiplexer *mux)
 {
     hf__connection *conn = mux->conn;
 
-    if (conn == NULL || mux->opening || mux->sending || mux->queue.head < mux->queue.sent ||
+    if (mux->state != HF__MUX_OPEN || mux->sending || mux->queue.head < mux->queue.sent ||
         hf__now_us() - mux->last_reply_us < IDLE_US || !hf__connection_is_dead(conn))
         return;
     hf__fail(&mux->cause, HF_EUNREACHABLE, "the Redis server %s closed the connection", mux->address);
-    forget_conn(mux);
+    forget_conn(mux, HF__MUX_CLOSED);
     hf__connection_reset(conn);
 }
 
@@ -456,6 +508,8 @@ static void note_reply(hf__multiplexer *mux)
 {
     int64_t now_us = hf__now_us(), trip_us = now_us - mux->last_reply_us;
 
+    if (awaits_replicas(mux))
+        mux->held_until_us = now_us + trip_us;
     mux->last_reply_us = now_us;
     if (!mux->timing)
         return;
@@ -481,7 +535,7 @@ static bool dispatch_replies(hf__multiplexer *mux)
     pthread_mutex_lock(&mux->mutex);
     if (count > 0) /* after a wrong length, the parser swallows all later replies */
         note_reply(mux);
-    if (mux->server_moved) { /* replies from the old server do not count */
+    if (mux->state == HF__MUX_MOVED) { /* replies from the old server do not count */
         for (size_t i = 0; i < count; i++)
             freeReplyObject(replies[i]);
         return false;
@@ -499,7 +553,7 @@ static bool dispatch_replies(hf__multiplexer *mux)
     if (known < count)
         status = hf__fail(&err, HF_EUNREACHABLE, "the Redis server %s sent an unsolicited reply", mux->address);
     if (status < 0)
-        hf__multiplexer_set_broken(mux, &err);
+        hf__multiplexer_give_up(mux, HF__MUX_BROKEN, &err);
     wake_finished(mux);
     return status == HF_OK && count == BATCH;
 }
@@ -517,38 +571,41 @@ static void receive(hf__multiplexer *mux, int64_t until_us)
     pthread_mutex_unlock(&mux->mutex);
     filled = hf__connection_fill(conn, until_us, &err);
     pthread_mutex_lock(&mux->mutex);
-    if (mux->server_moved)
+    if (mux->state == HF__MUX_MOVED)
         return;
     if (filled > 0) {
-        while (dispatch_replies(mux) && !mux->broken)
+        while (dispatch_replies(mux) && mux->state == HF__MUX_OPEN)
             ;
         return;
     }
-    if (filled == 0)
-        set_stale_if_silent(mux);
-    mux->silent = filled == 0 && mux->queue.head < mux->queue.sent && hf__now_us() >= stall_us;
-    if (mux->silent)
-        filled = hf__fail(&err, HF_EUNREACHABLE, "the Redis server %s did not answer for %lld ms", mux->address,
-                          (long long)mux->config->server_timeout_ms);
-    if (filled < 0)
-        hf__multiplexer_set_broken(mux, &err);
+    if (filled < 0) {
+        hf__multiplexer_give_up(mux, HF__MUX_BROKEN, &err);
+        return;
+    }
+    set_stale_if_silent(mux);
+    if (mux->queue.head < mux->queue.sent && hf__now_us() >= stall_us) {
+        hf__fail(&err, HF_EUNREACHABLE, "the Redis server %s did not answer for %lld ms", mux->address,
+                 (long long)mux->config->server_timeout_ms);
+        hf__multiplexer_give_up(mux, HF__MUX_SILENT, &err);
+    }
 }
 
 void hf__multiplexer_step(hf__multiplexer *mux, int64_t until_us, bool readable)
 {
     bool blocked;
 
+    HF_ASSERT(mux->leading, "only the leader connects and reads");
     resume_previous(mux);
     hf__multiplexer_check_idle(mux);
     if (mux->conn == NULL)
         start_connect(mux, until_us);
-    if (mux->opening && !mux->broken)
+    if (mux->state == HF__MUX_OPENING)
         continue_connect(mux, until_us);
-    if (mux->conn == NULL || (mux->opening && !mux->broken))
+    if (mux->conn == NULL || mux->state == HF__MUX_OPENING)
         return;
     hf__multiplexer_flush(mux);
     blocked = mux->queue.head < mux->blocked;
-    if (!mux->broken && readable)
+    if (mux->state == HF__MUX_OPEN && readable)
         receive(mux, until_us);
     if (blocked)
         hf__multiplexer_flush(mux);

@@ -21,8 +21,13 @@ void hf__multiplexer_remove_follower(hf__multiplexer *mux, hf__follower *followe
 /* If there is no leader, wakes the next follower or else the event loop. */
 void hf__multiplexer_pass_lead(hf__multiplexer *mux);
 
+/* Gives up an OPEN connection as BROKEN or SILENT. In any other state it does nothing, so the first cause stays. */
+void hf__multiplexer_give_up(hf__multiplexer *mux, enum hf__mux_state state, const hf_error *cause);
+
+/* Gives up any connection as MOVED or CALLED_OFF. */
+void hf__multiplexer_leave_server(hf__multiplexer *mux, const hf_error *cause);
+
 void    hf__multiplexer_fail_commands(hf__multiplexer *mux, hf__command *list, const hf_error *cause);
-void    hf__multiplexer_set_broken(hf__multiplexer *mux, const hf_error *cause);
 void    hf__multiplexer_send_releases_on_previous(hf__multiplexer *mux, hf__command *const *commands, size_t count);
 void    hf__multiplexer_on_connected(hf__multiplexer *mux);
 int64_t hf__multiplexer_answer_due_us(const hf__multiplexer *mux);

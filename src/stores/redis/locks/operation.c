@@ -84,7 +84,7 @@ static bool resend_after_noscript(hf__operation *op)
 {
     if (op->eval.len > 0)
         return false;
-    if (op->met_noscript || hf__multiplexer_must_reload(mux_of(op), op->script, op->sent_us))
+    if (op->met_noscript || hf__multiplexer_take_reload(mux_of(op), op->script, op->sent_us))
         hf__resp_eval(&op->eval, &op->text, op->script);
     if (op->eval.failed)
         return false;
@@ -290,12 +290,13 @@ hf__command *hf__redis_client_info_due(hf__redis *store, int64_t now_us, int64_t
  * Far from the server, a NOSCRIPT reply costs more than sending the source once. If the reply to an attempt was lost,
  * a NOSCRIPT reply to its release may be lost too. A source with each such release would swamp a slow server.
  */
-static bool must_avoid_noscript(const hf__operation *op)
+static void avoid_noscript(hf__operation *op)
 {
     hf__multiplexer *mux = op->routed.node->mux;
     bool             follows_loss = op->request->verb == HF_VERB_RELEASE && op->request->release.unanswered;
 
-    return (follows_loss || hf__multiplexer_round_trip_us(mux) >= FAR_US) && hf__multiplexer_first_use(mux, op->script);
+    if (!op->send_source && (follows_loss || hf__multiplexer_round_trip_us(mux) >= FAR_US))
+        op->send_source = hf__multiplexer_take_first_use(mux, op->script);
 }
 
 void hf__operation_send(hf__operation *op)
@@ -303,7 +304,7 @@ void hf__operation_send(hf__operation *op)
     hf__command *before;
 
     build_command(op);
-    op->send_source = op->send_source || must_avoid_noscript(op);
+    avoid_noscript(op);
     if (op->send_source)
         hf__resp_eval(&op->eval, &op->text, op->script);
     if (op->text.failed || op->eval.failed) {

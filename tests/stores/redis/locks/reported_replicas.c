@@ -335,15 +335,11 @@ static void start_crowd(hf_client *client, acquirer crowd[CROWD], int64_t wait_m
     }
 }
 
-/* A call that is sent just before its deadline may time out before the master has answered, and then says so. */
 static void end_crowd(acquirer crowd[CROWD], const char *cause)
 {
-    int others = 0;
-
     for (int i = 0; i < CROWD; i++) {
         acquirer_join(&crowd[i]);
-        others += cause != NULL && strstr(crowd[i].err.text, cause) == NULL;
-        if ((crowd[i].status == HF_OK) != (cause == NULL) || others > CROWD / 4)
+        if (cause == NULL ? crowd[i].status != HF_OK : strstr(crowd[i].err.text, cause) == NULL)
             fail_msg("%s: %s", hf_status_name(crowd[i].status), crowd[i].err.text);
         hf_free(crowd[i].lock);
     }
@@ -380,7 +376,7 @@ static void a_crowd_shares_its_waits_and_says_what_it_waits_for(void **state)
     must_close(client);
 }
 
-static void the_failures_in_a_crowd_name_the_replicas(void **state)
+static void each_failure_in_a_crowd_names_the_replicas(void **state)
 {
     static acquirer crowd[CROWD];
 
@@ -454,7 +450,7 @@ int main(void)
         server_test(a_user_without_info_waits_for_a_replica_or_is_refused),
         server_test(a_server_that_hides_info_from_scripts_is_asked_outside_them),
         server_test(a_crowd_shares_its_waits_and_says_what_it_waits_for),
-        server_test(the_failures_in_a_crowd_name_the_replicas),
+        server_test(each_failure_in_a_crowd_names_the_replicas),
         server_test(a_set_and_its_renewal_are_confirmed),
         cmocka_unit_test(confirmed_grants_follow_a_slot_that_has_moved),
     };
