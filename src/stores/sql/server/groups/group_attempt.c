@@ -26,6 +26,7 @@
 #include "stores/sql/server/groups/group_release.h"
 #include "stores/sql/server/locks/attempt.h"
 #include "stores/sql/server/locks/notify.h"
+#include "stores/sql/server/locks/refusal.h"
 
 typedef struct group_reply {
     size_t          count;
@@ -321,6 +322,15 @@ static void free_reply(group_reply *read)
     free(read);
 }
 
+static enum hf__db_sight sight_of(const group_reply *read, size_t i)
+{
+    if (read->seen[i].q.failed || read->seen[i].mark.failed)
+        return HF__DB_SAW_NOTHING;
+    if (read->staying & hf__member(i))
+        return HF__DB_SAW_SPAN;
+    return read->woken & hf__member(i) ? HF__DB_SAW_ENTRY : HF__DB_SAW_QUEUE;
+}
+
 void hf__group_attempt(hf__db_group *group)
 {
     group_reply *read = calloc(1, sizeof *read + group->count * sizeof read->seen[0]);
@@ -343,9 +353,7 @@ void hf__group_attempt(hf__db_group *group)
         hf__db_record_clock(group->db, read->seen[0].q.now_us);
     for (size_t i = 0; i < group->count; i++) {
         hf__db_sighting *seen = &read->seen[i];
-        seen->complete = complete && !seen->q.failed && !seen->mark.failed;
-        seen->woken = (read->woken & hf__member(i)) != 0;
-        seen->stays = (read->staying & hf__member(i)) != 0;
+        seen->sight = complete ? sight_of(read, i) : HF__DB_SAW_NOTHING;
         seen->entered = (read->entered & hf__member(i)) != 0;
         seen->in_doubt = reply.in_doubt;
         seen->started_us = read->started_us;

@@ -1,56 +1,54 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The attempt operation. A new claim takes one round trip, which draws a ticket, joins the queue if the conditions
- * hold, commits, and reads the queue. A claim that is already queued only reads, and the client sums the weights.
+ * The attempt operation. A *round* adds the claim to the queue, or reads the queue up to the claim's ticket, and then
+ * decides. To add a claim takes one round trip, which draws a ticket, joins if the conditions hold, commits, and reads
+ * the queue. A claim that is already queued only reads, and the client sums the weights.
  *
  * If a queued claim fits, it renews its row. That proves that the row still existed after the read. The claim still
  * fits then, because the sum of the weights ahead of it can only shrink.
  *
- * For a claim with `once`, the same round trips count the try and end by reading the mark.
+ * Rounds can decide every attempt. The other ways only save work, and leave the attempt to the rounds if they fail:
+ *
+ *   try_uncontended()         a new claim on a name that is probably idle joins without reading the queue
+ *   try_stay()                a waiter far back checks that it is still blocked
+ *   try_enter()               a woken waiter renews its row on the condition that it fits
+ *   hf__db_attempt_settle()   a group has done one of these, or the first round, for many attempts in one round trip
+ *
+ * For a claim with `once`, the same round trips count the try and end by reading the mark. Whichever way has decided,
+ * a mark that refuses the claim overrides the verdict, in conclude().
  */
 #include "stores/sql/server/locks/attempt.h"
 
 #include <sys/param.h>
 
+#include "base/assert.h"
 #include "base/error.h"
-#include "base/id.h"
 #include "base/time/clock.h"
 #include "stores/sql/server/client/cookie.h"
 #include "stores/sql/server/client/round_trip.h"
 #include "stores/sql/server/driver/statements.h"
 #include "stores/sql/server/locks/marks.h"
 #include "stores/sql/server/locks/notify.h"
-#include "stores/sql/server/locks/poller.h"
+#include "stores/sql/server/locks/refusal.h"
 #include "stores/sql/server/locks/release.h"
 #include "stores/sql/server/locks/uncontended.h"
 
 #define ROUNDS_MAX 8
 #define RESERVED_TRIPS 4 /* to read the queue, delete expired claims, notify, and join again */
-#define WOKEN_DIVISOR 4  /* an attempt in the last quarter of the retry interval counts as a timed retry */
-#define TICK_MS 250      /* the most by which a place is renewed early, to share a request */
 
-typedef enum next_step { DONE, FAILED, READ_AGAIN, JOIN_AGAIN } next_step;
+typedef hf__db_attempt_state attempt_state;
 
-typedef struct attempt_state {
-    hf__db      *db;
-    hf_request  *request;
-    hf_claim    *claim;
-    hf__db_conn *conn;   /* NULL after a group's round trip: no further one is possible */
-    int          number; /* of the connection that ran the join */
-    hf__batch    batch;
-    hf__db_queue q;
-    hf__db_stay  stay;
-    hf__sql_mark mark; /* of the name, if the claim has `once` */
-    int          rounds;
-    bool         fresh;      /* the claim joined in this call */
-    bool         entered;    /* it is known to have been granted as it joined */
-    bool         idle;       /* the join drew no ticket, and the queue is empty */
-    bool         woken;      /* a notification caused this attempt */
-    bool         missed;     /* the predecessor left after the queue was read */
-    bool         doubt;      /* an attempt of this claim was sent more than once */
-    uint64_t     wake_count; /* the waiters' wake count before the queue was read */
-    int          status;
-} attempt_state;
+typedef enum next_step : unsigned char {
+    DONE,       /* the status is HF_OK, and the request has its verdict unless the mark refuses the claim */
+    FAILED,     /* the status and the request's error say why */
+    READ_AGAIN, /* the claim has a ticket, and a round must read the queue */
+    JOIN_AGAIN, /* the claim is not known to be in the queue, and a round must add it */
+} next_step;
+
+static bool needs_round(next_step step)
+{
+    return step == READ_AGAIN || step == JOIN_AGAIN;
+}
 
 /* ---- Round trips ------------------------------------------------------------------------------------------------- */
 
@@ -93,6 +91,7 @@ static bool round_trip(attempt_state *op, hf__reply *reply)
 {
     hf__sql_value name = name_of(op);
 
+    HF_ASSERT(op->conn != nullptr, "an attempt that a group settles sends nothing");
     reply->row = on_row;
     reply->arg = op;
     reply->restart = discard_rows;
@@ -132,21 +131,29 @@ static bool is_alone(const attempt_state *op)
 /* Whether the mark that was read last refuses the claim. */
 static bool is_marked(const attempt_state *op)
 {
-    return hf__mark_refuses(op->mark.found, op->claim, op->idle || op->request->verdict.answer == HF_GRANTED);
+    return hf__mark_refuses(op->mark.found, op->claim, op->joining == HF__DB_FOUND_IDLE || op->request->verdict.answer == HF_GRANTED);
 }
 
+/* The positions of a join's statements in its batch. */
+typedef struct join_statements {
+    size_t create_row, ticket, join;
+} join_statements;
+
 /* On a name that is done or given up, the batch writes nothing. A claim that could not complete does not join. */
-static void add_join(attempt_state *op, bool create_row)
+static join_statements add_join(attempt_state *op, bool create_row)
 {
     const hf_once_terms *once = op->claim->once;
     hf__sql_value        args[] = {name_of(op), once != NULL ? HF__BYTES(once->digest, HF_DIGEST_SIZE) : HF__NUMBER(0),
                                    HF__NUMBER(once != NULL ? once->tries : 0),
                                    HF__BYTES(op->claim->id.bytes, sizeof op->claim->id.bytes)};
+    join_statements at = {.create_row = op->batch.count};
 
     if (create_row)
         hf__batch_add(&op->batch, once != NULL ? HF__DB_CREATE_ROW_ONCE : HF__DB_CREATE_ROW, args, 4);
     hf__batch_add(&op->batch, HF__DB_BEGIN, NULL, 0);
+    at.ticket = op->batch.count;
     hf__batch_add(&op->batch, once != NULL ? HF__DB_TICKET_ONCE : HF__DB_TICKET, args, 4);
+    at.join = op->batch.count;
     hf__db_add_join(op->db, op->conn, &op->batch, op->request, HF__DB_JOIN);
     if (counts_tries(op))
         hf__db_add_write_mark(&op->batch, HF__DB_COUNT_TRY, op->request);
@@ -154,6 +161,7 @@ static void add_join(attempt_state *op, bool create_row)
         hf__batch_add(&op->batch, HF__DB_PROVE_RIGHTS, NULL, 0);
     hf__batch_add(&op->batch, HF__DB_COMMIT, NULL, 0);
     hf__batch_add(&op->batch, HF__DB_QUEUE, args, 1);
+    return at;
 }
 
 /* Takes one round trip even for a new name: if this client has not seen the name, the batch creates its row. Names
@@ -163,21 +171,24 @@ static bool join(attempt_state *op)
     bool once = op->claim->once != NULL, create_row = once || !hf__db_has_seen(op->db, op->claim);
 
     for (int rounds = 0; rounds < ROUNDS_MAX; rounds++, create_row = true) {
-        int64_t   changed[6] = {0}, *from = changed + create_row;
+        int64_t   changed[6] = {0};
         hf__reply reply = {.changed = changed, .capacity = 6};
         hf__batch_clear(&op->batch);
-        add_join(op, create_row);
+        join_statements at = add_join(op, create_row);
         if (!read_queue(op, &reply))
             return false;
         op->doubt = op->doubt || reply.in_doubt;
-        op->fresh = from[2] == 1;
-        op->idle = from[1] == 0 && op->q.queue.count == 0;
-        if (from[1] == 0 && !is_marked(op))
+        bool has_ticket = changed[at.ticket] > 0;
+        if (!has_ticket && op->q.queue.count == 0)
+            op->joining = HF__DB_FOUND_IDLE;
+        else
+            op->joining = changed[at.join] == 1 ? HF__DB_JOINED : HF__DB_NOT_JOINED;
+        if (!has_ticket && !is_marked(op))
             continue; /* the row is missing, or a sweep has just deleted it */
         if (!once && create_row)
-            hf__db_count_unknown_name(op->db, changed[0] == 1);
+            hf__db_count_unknown_name(op->db, changed[at.create_row] == 1);
         if (!once)
-            hf__db_update_hint(op->db, op->claim, op->fresh && is_alone(op));
+            hf__db_update_hint(op->db, op->claim, hf__db_has_just_joined(op) && is_alone(op));
         return true;
     }
     return fail(op, HF_EUNREACHABLE, "the lock's row keeps being deleted by another client");
@@ -188,7 +199,8 @@ static bool read_ahead(attempt_state *op, int64_t ticket)
     hf__sql_value args[] = {name_of(op), HF__NUMBER(ticket)};
     hf__reply     reply = {.changed = NULL};
 
-    op->fresh = false;
+    HF_ASSERT(ticket != 0, "only a claim with a ticket reads the claims ahead of it");
+    op->joining = HF__DB_NOT_JOINED;
     hf__batch_clear(&op->batch);
     hf__batch_add_read(&op->batch, HF__DB_AHEAD, args, 2);
     return read_queue(op, &reply);
@@ -248,6 +260,7 @@ static int renew(attempt_state *op, const hf__place *place, bool enters)
 
 static void grant_entered(attempt_state *op)
 {
+    HF_ASSERT(op->claim->cookie != 0, "only a claim that is queued can enter");
     op->request->verdict = (hf_verdict){
         .answer = HF_GRANTED, .fence = hf__cookie_ticket(op->claim->cookie), .lease_ms = op->claim->lease_ms};
     op->request->attempt.tries = hf__mark_tries_with(op->mark.found, op->claim);
@@ -275,154 +288,6 @@ static bool try_enter(attempt_state *op)
     return true;
 }
 
-/* ---- Refusals ---------------------------------------------------------------------------------------------------- */
-
-typedef struct blockers {
-    const hf_id *client;
-    int64_t      first_end_us;
-    size_t       count;
-    bool         all_local;
-} blockers;
-
-static bool add_blocker(void *arg, hf__place *place)
-{
-    blockers *ahead = arg;
-
-    if (place->expires_us < ahead->first_end_us)
-        ahead->first_end_us = place->expires_us;
-    ahead->all_local = ahead->all_local && hf__id_equal(&place->liveness.client, ahead->client);
-    ahead->count++;
-    return true;
-}
-
-/* The blocker that a waiter waits for, or NULL for any of them. A reader waits for the last writer ahead, because it
- * enters together with the readers in between. */
-static const hf__place *predecessor(const hf__queue *queue, const hf__place *place, const blockers *ahead)
-{
-    const hf__place *at = place - 1;
-
-    if (place->kind == HF_KIND_SEMAPHORE && hf__queue_position(queue, place) == 1 && ahead->count > 1)
-        return NULL;
-    while (place->mode == HF_MODE_SHARED && at > queue->places && at->mode == HF_MODE_SHARED)
-        at--;
-    return at;
-}
-
-static void set_predecessor(hf__db_waiter *waiter, const hf__place *pred)
-{
-    if (pred == NULL || !hf__id_equal(&waiter->pred_id, &pred->id))
-        waiter->has_listener = false;
-    waiter->pred = pred != NULL ? pred->ticket : 0;
-    waiter->pred_id = pred != NULL ? pred->id : (hf_id){{0}};
-}
-
-/* What wakes a waiter when its turn may have come. */
-typedef enum waker { POLL, LEADER, OWN_RELEASE, NOTIFIER } waker;
-
-/* A predecessor of this client is a leader too while it waits, because it may give up. A notifier that needs no named
- * lock costs nothing per waiter, and replaces the leader. The caller holds the waiters' mutex. */
-static waker choose_waker(attempt_state *op, hf__db_waiter *waiter, const hf__place *place, const hf__place *pred,
-                          const blockers *ahead)
-{
-    hf__db *db = op->db;
-    bool    local = pred != NULL ? hf__id_equal(&pred->liveness.client, ahead->client) : ahead->all_local;
-    bool    has_named_lock = pred != NULL && pred->liveness.device != 0;
-
-    if (local) {
-        waiter->leader = pred != NULL ? hf__db_waiters_leader(&db->waiters, pred, pred + 1) : NULL;
-        if (waiter->wants_listener)
-            waiter->wants_listener = (db->waiters.listening--, false);
-        return OWN_RELEASE;
-    }
-    waiter->leader = hf__db_waiters_leader(&db->waiters, op->q.queue.places, place);
-    if (db->notifier == NULL || !db->notifier->subscribe(db, waiter, has_named_lock && waiter->leader == NULL))
-        return waiter->leader != NULL ? LEADER : POLL;
-    waiter->leader = NULL;
-    return NOTIFIER;
-}
-
-/* Returns the time until the waiter's next attempt, which is `ms` unless it must poll by itself. Readers behind a token
- * all poll as the head does. The caller holds the waiters' mutex. */
-static int64_t start_polling(attempt_state *op, hf__db_waiter *waiter, const hf__place *pred, int64_t ms)
-{
-    hf__db_pace *pace = waiter != NULL ? &waiter->pace : &(hf__db_pace){0};
-    int64_t      poll_ms;
-
-    pace->as_head = pred != NULL && hf__sql_is_detached(pred);
-    poll_ms = hf__db_pace_poll_ms(pace, op->request->verdict.place, hf__now_us());
-    return waiter != NULL && hf__db_poller_add(op->db, waiter, poll_ms) ? ms : MIN(ms, poll_ms);
-}
-
-/* Moves the next attempt forward to a tick, so that a crowd renews its places in groups. */
-static int64_t on_a_tick(const attempt_state *op, int64_t ms)
-{
-    int64_t tick_ms = MIN(op->claim->lease_ms / 3 / WOKEN_DIVISOR / 2, TICK_MS);
-
-    if (HASH_COUNT(op->db->waiters.by_id) <= (unsigned)op->db->pool.size || tick_ms == 0 ||
-        ms < op->claim->lease_ms / 3)
-        return ms;
-    return ms - (hf__now_us() / HF_US_PER_MS + ms) % tick_ms;
-}
-
-static int64_t end_of_quiet_us(int64_t again_ms)
-{
-    return hf__now_us() + hf__after_ms(0, again_ms) / WOKEN_DIVISOR * (WOKEN_DIVISOR - 1);
-}
-
-/* Registers the waiter, and returns the time until its next attempt, which is `ms` at most. A claim that has joined
- * again first dismisses the followers of its old place. */
-static int64_t register_waiter(attempt_state *op, const hf__place *place, const blockers *ahead, int64_t ms)
-{
-    hf__db          *db = op->db;
-    const hf__place *pred = predecessor(&op->q.queue, place, ahead);
-    int64_t          quiet_until_us = end_of_quiet_us(ms);
-    hf__db_waiter   *waiter;
-    waker            by = POLL;
-
-    if (op->fresh)
-        hf__db_waiters_remove(&db->waiters, db->base.env, &op->claim->id);
-    pthread_mutex_lock(&db->waiters.mutex);
-    waiter = hf__db_waiters_get(&db->waiters, op->claim);
-    if (waiter != NULL) {
-        hf__db_waiter_stop_polling(waiter);
-        set_predecessor(waiter, pred);
-        waiter->ticket = place->ticket;
-        by = choose_waker(op, waiter, place, pred, ahead);
-        op->missed = hf__db_waiters_missed(&db->waiters, waiter, op->wake_count);
-        /* A leader's grant lets a reader in. Any other follower must read the queue. */
-        waiter->quiet_until_us = by != LEADER || place->mode == HF_MODE_SHARED ? quiet_until_us : 0;
-    }
-    ms = on_a_tick(op, by == POLL ? start_polling(op, waiter, pred, ms) : ms);
-    if (waiter != NULL) {
-        bool is_served = !op->missed && (by != POLL || waiter->poll_us != 0);
-        waiter->span = hf__db_span_before(&op->q.queue, place, is_served ? pred : NULL);
-    }
-    pthread_mutex_unlock(&db->waiters.mutex);
-    if (by == NOTIFIER)
-        db->notifier->update(db);
-    return op->missed ? 1 : ms;
-}
-
-/* `place` is NULL if the claim was not queued. */
-static void refuse(attempt_state *op, const hf__place *place)
-{
-    hf_verdict *verdict = &op->request->verdict;
-    blockers    ahead = {.client = &op->db->base.env->client, .first_end_us = INT64_MAX, .all_local = true};
-    int64_t     ms;
-
-    hf__queue_blockers(&op->q.queue, place, add_blocker, &ahead);
-    op->missed = false;
-    verdict->answer = HF_REFUSED;
-    verdict->holder = op->q.holder;
-    ms = ahead.count > 0 ? (ahead.first_end_us - op->q.now_us + HF_US_PER_MS - 1) / HF_US_PER_MS : 1;
-    if (place != NULL) {
-        verdict->place = hf__queue_position(&op->q.queue, place);
-        verdict->lease_ms = hf__ms_until(place->expires_us, op->q.now_us);
-        ms = register_waiter(op, place, &ahead, MIN(ms, op->claim->lease_ms / 3));
-    }
-    verdict->again_ms = ms > 0 ? ms : 1;
-}
-
 /* ---- Deciding ---------------------------------------------------------------------------------------------------- */
 
 static next_step decide_absent(attempt_state *op)
@@ -443,7 +308,7 @@ static next_step decide_absent(attempt_state *op)
     }
     if (request->attempt.queue || (fits && op->rounds == 0))
         return JOIN_AGAIN; /* the blockers have left meanwhile; a no-wait claim retries only once */
-    refuse(op, NULL);
+    hf__db_refuse(op, NULL);
     return DONE;
 }
 
@@ -459,7 +324,7 @@ static bool may_be_awaited(const attempt_state *op, const hf__place *place)
 {
     const hf__queue *queue = &op->q.queue;
 
-    if (op->claim->kind != HF_KIND_SEMAPHORE || op->db->has_notify || op->entered)
+    if (op->claim->kind != HF_KIND_SEMAPHORE || op->db->has_notify || op->joining == HF__DB_JOINED_AS_HOLDER)
         return false;
     return place + 1 < queue->places + queue->count;
 }
@@ -470,7 +335,7 @@ static next_step decide_present(attempt_state *op, hf__place *place)
     int64_t left_ms = hf__ms_until(place->expires_us, op->q.now_us);
     bool    counts = granted && hf__mark_must_count(op->mark.found, op->claim);
     bool    renews =
-        op->fresh ? granted && may_be_awaited(op, place) : granted || is_stale(op, place->expires_us - op->q.now_us);
+        hf__db_has_just_joined(op) ? granted && may_be_awaited(op, place) : granted || is_stale(op, place->expires_us - op->q.now_us);
     int renewed = 1;
 
     if (op->conn == NULL && (counts || renews))
@@ -487,8 +352,8 @@ static next_step decide_present(attempt_state *op, hf__place *place)
     if (renewed <= 0)
         return renewed < 0 ? FAILED : JOIN_AGAIN;
     if (!granted) {
-        refuse(op, place);
-        return op->missed && op->conn != NULL && op->rounds + 2 < ROUNDS_MAX ? READ_AGAIN : DONE;
+        bool missed = hf__db_refuse(op, place);
+        return missed && op->conn != NULL && op->rounds + 2 < ROUNDS_MAX ? READ_AGAIN : DONE;
     }
     op->request->verdict = (hf_verdict){.answer = HF_GRANTED, .fence = place->ticket, .lease_ms = left_ms};
     op->request->attempt.tries = hf__mark_tries_with(op->mark.found, op->claim);
@@ -499,7 +364,7 @@ static void set_cookie(attempt_state *op, const hf__place *place)
 {
     if (place == NULL)
         op->claim->cookie = 0;
-    else if (op->fresh)
+    else if (hf__db_has_just_joined(op))
         op->claim->cookie = hf__cookie(place->ticket, is_alone(op), op->number);
     else if (hf__cookie_ticket(op->claim->cookie) != place->ticket)
         op->claim->cookie = hf__cookie(place->ticket, false, HF__POOL_ANY); /* connection unknown */
@@ -513,10 +378,10 @@ static next_step decide(attempt_state *op)
 
     if (is_marked(op)) {
         set_cookie(op, place);
-        return DONE; /* see answer_marked() */
+        return DONE; /* see conclude() */
     }
-    if (op->q.tombstone &&
-        (op->request->attempt.place_until_us != 0 || op->fresh)) { /* a break may follow the join at once */
+    /* A break may follow the join at once. */
+    if (op->q.tombstone && (op->request->attempt.place_until_us != 0 || hf__db_has_just_joined(op))) {
         fail(op, HF_CANCELLED, "the claim was broken while it waited");
         return FAILED;
     }
@@ -538,31 +403,15 @@ static next_step decide(attempt_state *op)
     return decide_present(op, place);
 }
 
-static void prolong_quiet(attempt_state *op, int64_t again_ms)
-{
-    hf__db_waiter *waiter;
-
-    pthread_mutex_lock(&op->db->waiters.mutex);
-    waiter = hf__db_waiters_find(&op->db->waiters, &op->claim->id);
-    if (waiter != NULL && waiter->quiet_until_us != 0)
-        waiter->quiet_until_us = end_of_quiet_us(again_ms);
-    pthread_mutex_unlock(&op->db->waiters.mutex);
-}
-
 /* Returns false if the waiter must read the queue after all. */
 static bool decide_stay(attempt_state *op)
 {
     const hf__db_stay *stay = &op->stay;
-    int64_t            ms = MIN(hf__ms_until(stay->first_end_us, stay->now_us) + 1, op->claim->lease_ms / 3);
 
     op->request->attempt.may_stay = false;
     if (!hf__db_stay_is_blocked(stay) || is_stale(op, stay->own_end_us - stay->now_us) || is_marked(op))
         return false;
-    prolong_quiet(op, ms);
-    op->request->attempt.stayed = true;
-    op->request->verdict = (hf_verdict){.answer = HF_REFUSED,
-                                        .lease_ms = hf__ms_until(stay->own_end_us, stay->now_us),
-                                        .again_ms = MAX(on_a_tick(op, ms), 1)};
+    hf__db_refuse_staying(op);
     return true;
 }
 
@@ -576,76 +425,84 @@ static bool try_stay(attempt_state *op)
     return round_trip(op, &(hf__reply){.changed = NULL}) && decide_stay(op);
 }
 
-bool hf__db_was_woken(hf__db *db, const hf_claim *claim)
-{
-    hf__db_waiter *waiter;
-    bool           woken;
-
-    if (claim->cookie == 0 || claim->kind == HF_KIND_SEMAPHORE)
-        return false;
-    pthread_mutex_lock(&db->waiters.mutex);
-    waiter = hf__db_waiters_find(&db->waiters, &claim->id);
-    woken = waiter != NULL && hf__now_us() < waiter->quiet_until_us;
-    pthread_mutex_unlock(&db->waiters.mutex);
-    return woken;
-}
-
 /* Contract 22: a claim that has a row and was not refused is probably granted, and only needs its try counted. */
 static bool only_counts(const attempt_state *op)
 {
     return counts_tries(op) && is_granted_before(op);
 }
 
-/* Returns true if the queue that was just read has neither the claim nor its tombstone. The claim then forgets its
- * ticket, so that it joins at once even if this attempt has no time left for that. */
-static bool has_lost_its_place(attempt_state *op)
+/* Whether the queue that was just read has neither the claim nor its tombstone. */
+static bool has_lost_its_place(const attempt_state *op)
 {
-    bool lost = hf__queue_find(&op->q.queue, &op->claim->id) == NULL && !op->q.tombstone;
-
-    if (lost && !op->doubt)
-        op->claim->cookie = 0;
-    return lost;
+    return hf__queue_find(&op->q.queue, &op->claim->id) == NULL && !op->q.tombstone;
 }
 
-/* Repeats the attempt while the queue changes under it, up to ROUNDS_MAX times. */
-static next_step try_rounds(attempt_state *op)
+/* The claim then joins at once, even if this attempt has no time left for that. */
+static void forget_ticket(attempt_state *op)
+{
+    if (!op->doubt)
+        op->claim->cookie = 0;
+}
+
+static bool try_uncontended(attempt_state *op)
+{
+    int64_t last;
+    bool    granted;
+
+    if (op->claim->cookie != 0 || op->claim->once != NULL || !hf__db_may_be_uncontended(op->db, op->claim, &last))
+        return false;
+    op->status = hf__db_uncontended_join(op->db, op->conn, &op->batch, op->request, last, &granted);
+    op->doubt = op->doubt || op->conn->in_doubt;
+    if (granted && op->doubt)
+        op->claim->cookie |= HF__COOKIE_DOUBT;
+    return granted;
+}
+
+/* Returns true if a shortcut has decided the attempt, or has failed. */
+static bool try_shortcuts(attempt_state *op)
+{
+    if (try_uncontended(op) || op->status != HF_OK)
+        return true;
+    if (try_stay(op) || op->status != HF_OK)
+        return true;
+    return (op->woken || only_counts(op)) && (try_enter(op) || op->status != HF_OK);
+}
+
+static next_step run_round(attempt_state *op, next_step step)
+{
+    if (step == READ_AGAIN) {
+        if (!read_ahead(op, hf__cookie_ticket(op->claim->cookie)))
+            return FAILED;
+        if (!has_lost_its_place(op))
+            return decide(op);
+        forget_ticket(op);
+    }
+    return join(op) ? decide(op) : FAILED;
+}
+
+/* Repeats the round while the queue changes under it, up to ROUNDS_MAX times. */
+static void run(attempt_state *op)
 {
     next_step step = op->claim->cookie != 0 ? READ_AGAIN : JOIN_AGAIN;
-    int64_t   last;
 
-    if (step == JOIN_AGAIN && op->claim->once == NULL && hf__db_may_be_uncontended(op->db, op->claim, &last)) {
-        bool granted;
-        op->status = hf__db_uncontended_join(op->db, op->conn, &op->batch, op->request, last, &granted);
-        op->doubt = op->doubt || op->conn->in_doubt;
-        if (granted && op->doubt)
-            op->claim->cookie |= HF__COOKIE_DOUBT;
-        if (op->status != HF_OK || granted)
-            return op->status == HF_OK ? DONE : FAILED;
+    if (try_shortcuts(op))
+        return;
+    for (; op->rounds < ROUNDS_MAX && needs_round(step); op->rounds++) {
+        step = run_round(op, step);
+        HF_ASSERT((step == FAILED) == (op->status != HF_OK), "a round fails if and only if it sets a status");
     }
-    if (try_stay(op) || op->status != HF_OK)
-        return op->status == HF_OK ? DONE : FAILED;
-    if ((op->woken || only_counts(op)) && (try_enter(op) || op->status != HF_OK))
-        return op->status == HF_OK ? DONE : FAILED;
-    for (; op->rounds < ROUNDS_MAX && step > FAILED; op->rounds++) {
-        if (step == READ_AGAIN && read_ahead(op, hf__cookie_ticket(op->claim->cookie)) && has_lost_its_place(op))
-            step = JOIN_AGAIN;
-        if (op->status == HF_OK && step == JOIN_AGAIN)
-            join(op);
-        step = op->status == HF_OK ? decide(op) : FAILED;
-    }
-    if (step > FAILED)
+    if (needs_round(step))
         fail(op, HF_EUNREACHABLE, "the lock's queue kept changing during the attempt");
-    return step;
 }
 
 /* The first claim with `once` adds the table of marks to an older database. */
-static void try_rounds_with_marks(attempt_state *op)
+static void run_with_marks(attempt_state *op)
 {
-    try_rounds(op);
+    run(op);
     if (op->conn->error_class == HF__ERROR_NO_TABLE && op->db->create) {
         op->status = hf__db_create_marks(op->db, op->conn, &op->batch, op->request);
         if (op->status == HF_OK)
-            try_rounds(op);
+            run(op);
     }
     hf__db_explain_marks(op->db, op->conn, op->status, &op->request->err);
 }
@@ -673,24 +530,25 @@ static void fail_if_in_doubt(attempt_state *op)
         fail(op, HF_EUNREACHABLE, "the connection to the lock database was lost, and the attempt may still arrive");
 }
 
-static void unregister_unless_queued(attempt_state *op)
-{
-    const hf_verdict *verdict = &op->request->verdict;
-
-    if (op->status != HF_OK || op->request->attempt.stayed)
-        return;
-    if (verdict->answer == HF_GRANTED)
-        hf__db_waiters_remove_granted(&op->db->waiters, op->db->base.env, &op->claim->id);
-    else if (verdict->answer != HF_REFUSED || verdict->place == 0)
-        hf__db_waiters_remove(&op->db->waiters, op->db->base.env, &op->claim->id);
-}
-
 /* Contract 37. A ticket is the time of its claim, or above. It shows if the clock was set back since the last read. */
 static void tell_time(const attempt_state *op)
 {
     int64_t now_us = hf__db_clock_us(&op->db->base), ticket = op->request->verdict.fence;
 
     op->request->attempt.clock_ms = (ticket > 0 ? MIN(now_us, ticket) : now_us) / HF_US_PER_MS;
+}
+
+/* The last step of every attempt that has begun. It must not have a connection. */
+static int conclude(attempt_state *op, bool marked)
+{
+    if (op->status == HF_OK && marked)
+        op->status = answer_marked(op);
+    HF_ASSERT(op->status != HF_OK || op->request->verdict.answer != HF_GRANTED ||
+                  op->request->verdict.fence == hf__cookie_ticket(op->claim->cookie),
+              "a grant's fence is the ticket in its cookie");
+    hf__db_unregister_unless_queued(op);
+    tell_time(op);
+    return op->status;
 }
 
 /* A woken waiter gets a connection before new claims. */
@@ -733,57 +591,44 @@ int hf__db_attempt(hf__db *db, hf_request *request)
     op.number = op.conn->number;
     op.conn->attempts = true;
     if (claim->once != NULL)
-        try_rounds_with_marks(&op);
+        run_with_marks(&op);
     else
-        try_rounds(&op);
+        run(&op);
     fail_if_in_doubt(&op);
     hf__db_checkin(db, op.conn, &op.batch);
-    if (op.status == HF_OK && is_marked(&op))
-        op.status = answer_marked(&op);
+    op.status = conclude(&op, is_marked(&op));
     hf__sql_mark_clear(&op.mark);
     hf__queue_free(&op.q.queue);
-    unregister_unless_queued(&op);
-    tell_time(&op);
     return op.status;
 }
 
 /* ---- After a group's round trip ---------------------------------------------------------------------------------- */
 
-/* The waiter has not entered, so its next attempt must read the queue. */
-static void forget_wake(attempt_state *op)
-{
-    hf__db_waiter *waiter;
-
-    pthread_mutex_lock(&op->db->waiters.mutex);
-    waiter = hf__db_waiters_find(&op->db->waiters, &op->claim->id);
-    if (waiter != NULL)
-        waiter->quiet_until_us = 0;
-    pthread_mutex_unlock(&op->db->waiters.mutex);
-}
-
-/* A new claim is fresh if its whole lease lies after the start of the batch. A queued claim that has lost its row
+/* A new claim has just joined if its whole lease lies after the start of the batch. A queued claim that has lost its row
  * joins again. An empty queue does not prove the name idle: the group may have skipped another client's join. */
 static next_step decide_seen(attempt_state *op, const hf__db_sighting *seen)
 {
     const hf__place *place = hf__queue_find(&op->q.queue, &op->claim->id);
 
-    if (!seen->complete)
+    if (seen->sight == HF__DB_SAW_NOTHING)
         return JOIN_AGAIN;
-    if (seen->stays)
+    if (seen->sight == HF__DB_SAW_SPAN)
         return decide_stay(op) ? DONE : READ_AGAIN;
     if (seen->entered && op->claim->cookie != 0 && !hf__mark_must_count(op->mark.found, op->claim)) {
         grant_entered(op);
         return DONE;
     }
-    if (seen->woken) {
-        forget_wake(op);
+    if (seen->sight == HF__DB_SAW_ENTRY) {
+        hf__db_forget_wake(op);
         return is_marked(op) ? DONE : READ_AGAIN;
     }
-    if (op->claim->cookie != 0 && (has_lost_its_place(op) || place == NULL))
+    if (op->claim->cookie != 0 && place == NULL) {
+        if (has_lost_its_place(op))
+            forget_ticket(op);
         return JOIN_AGAIN;
-    op->fresh = op->claim->cookie == 0 && place != NULL &&
-                place->expires_us >= hf__after_ms(seen->started_us, op->claim->lease_ms);
-    op->entered = seen->entered;
+    }
+    if (op->claim->cookie == 0 && place != NULL && place->expires_us >= hf__after_ms(seen->started_us, op->claim->lease_ms))
+        op->joining = seen->entered ? HF__DB_JOINED_AS_HOLDER : HF__DB_JOINED;
     return decide(op);
 }
 
@@ -807,17 +652,13 @@ hf__db_progress hf__db_attempt_settle(hf__db *db, hf_request *request, const hf_
                         .wake_count = seen->wake_count};
     next_step     step = decide_seen(&op, seen);
     bool          marked = step == DONE && is_marked(&op);
-    bool skipped = seen->complete && (seen->woken || seen->stays || (step == JOIN_AGAIN && may_join_in_group(&op)));
+    bool skipped = seen->sight == HF__DB_SAW_QUEUE ? step == JOIN_AGAIN && may_join_in_group(&op) : seen->sight != HF__DB_SAW_NOTHING;
 
     fail_if_in_doubt(&op);
     if (op.status == HF_OK && (step != DONE || (marked && claim->cookie != 0))) {
         request->verdict = (hf_verdict){.answer = HF_REFUSED};
         return marked ? HF__DB_ATTEMPT_MARKED : skipped ? HF__DB_ATTEMPT_SKIPPED : HF__DB_ATTEMPT_OPEN;
     }
-    if (op.status == HF_OK && marked)
-        op.status = answer_marked(&op);
-    unregister_unless_queued(&op);
-    tell_time(&op);
-    request->status = op.status;
+    request->status = conclude(&op, marked);
     return HF__DB_ATTEMPT_SETTLED;
 }

@@ -7,12 +7,17 @@
 #include "stores/sql/server/locks/queue.h"
 #include "stores/sql/server/locks/stay.h"
 
-/* What the round trip of a group has found out for one attempt. */
+/* What the round trip of a group has done for one of its attempts. */
+enum hf__db_sight : unsigned char {
+    HF__DB_SAW_NOTHING, /* it has failed, so only `in_doubt` and `conn` are valid */
+    HF__DB_SAW_SPAN,    /* it has read `stay`, for a waiter far back */
+    HF__DB_SAW_ENTRY,   /* it has only tried to let a woken waiter enter */
+    HF__DB_SAW_QUEUE,   /* it has tried to add a new claim or to let a queued one enter, and has then read `q` */
+};
+
 typedef struct hf__db_sighting {
-    bool         woken;    /* the member has only tried to enter, so `q` was not read */
-    bool         stays;    /* the member has read `stay` instead of `q` */
+    enum hf__db_sight sight;
     bool         in_doubt; /* the batch was sent twice */
-    bool         complete; /* the batch has succeeded, so the fields below are valid */
     bool         entered;  /* a queued claim is now granted and renewed; a new one was granted as it joined */
     hf__db_queue q;
     hf__db_stay  stay;
@@ -33,9 +38,5 @@ typedef enum hf__db_progress {
 
 /* Decides an attempt without a round trip. */
 hf__db_progress hf__db_attempt_settle(hf__db *db, hf_request *request, const hf__db_sighting *seen);
-
-/* Whether a wake caused the claim's attempt, as opposed to the retry timer, so that it probably fits. Never true for
- * permits: such a waiter is also woken when it only becomes the first. */
-bool hf__db_was_woken(hf__db *db, const hf_claim *claim);
 
 #endif

@@ -32,7 +32,7 @@ static void add_unlock(hf__batch *batch, const hf_id *id)
  * The server releases it when that connection closes, at the latest. */
 void hf__db_add_unlock(const hf__db *db, hf__batch *batch, const hf__place *place)
 {
-    if (db->named_locks && place->liveness.device != 0 && hf__id_equal(&place->liveness.client, &db->base.env->client))
+    if (db->named_locks && hf__db_has_named_lock(place) && hf__id_equal(&place->liveness.client, &db->base.env->client))
         add_unlock(batch, &place->id);
 }
 

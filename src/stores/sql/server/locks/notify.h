@@ -7,6 +7,13 @@
 
 #define HF__NAMED_LOCK_SIZE 48
 
+/* Whether the claim holds a named lock, on which its successor can wait. MySQL's column for that is `bell`. It takes
+ * the position that a FIFO's device has in the rows of SQLite. */
+static inline bool hf__db_has_named_lock(const hf__place *place)
+{
+    return place->liveness.device != 0;
+}
+
 /* This client's own waiters that a release must wake. */
 #define HF__DB_WAKES_MAX 32
 typedef struct hf__db_wakes {

@@ -362,7 +362,7 @@ static int remove_broken(release_state *op, const hf__db_queue *q)
 
 static bool needs_unlock(const hf__db *db, const hf__place *place)
 {
-    return place->gone && place->liveness.device != 0 && hf__id_equal(&place->liveness.client, &db->base.env->client);
+    return place->gone && hf__db_has_named_lock(place) && hf__id_equal(&place->liveness.client, &db->base.env->client);
 }
 
 /* Only the connection that holds a named lock can release it, so this tries the pool's other connections. If one is
