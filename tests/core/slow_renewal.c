@@ -49,13 +49,12 @@ static void a_late_reply_counts_and_holds_up_no_other_grant(void **state)
 /* The hook's server needs a second for a renewal, and has room for only its most urgent claim. */
 static void renew_one_each_second(hf_request *request)
 {
-    hf_renewal *all = request->renew.renewals;
-    size_t      count = request->renew.count;
-
     if (request->verb != HF_VERB_RENEW) {
         hooked_execute(request);
         return;
     }
+    hf_renewal *all = request->renew.renewals;
+    size_t      count = request->renew.count;
     request->renew.renewals += count - 1;
     request->renew.count = 1;
     hooked_execute(request);

@@ -338,8 +338,10 @@ static int check(admin *a)
 
 void hf__redlock_admin(hf__redlock *store, hf_request *request)
 {
-    admin a = {.store = store, .request = request, .findings = hf__findings_of(request)};
+    admin a = {.store = store, .request = request};
 
+    if (request->verb == HF_VERB_CHECK)
+        a.findings = hf__findings_of(request);
     memset(&request->verdict, 0, sizeof request->verdict);
     request->status = request->verb == HF_VERB_LIST    ? list(&a)
                       : request->verb == HF_VERB_BREAK ? break_all(&a)

@@ -405,7 +405,7 @@ static void check_result(const hf_request *request)
         NEED(request->err.status == request->status && request->err.text[0] != '\0');
     else
         check_verdict(request);
-    for (size_t i = 0; i < request->renew.count; i++)
+    for (size_t i = 0; request->verb == HF_VERB_RENEW && i < request->renew.count; i++)
         NEED(request->renew.renewals[i].answer >= HF_RENEWAL_UNKNOWN &&
              request->renew.renewals[i].answer <= HF_RENEWAL_GONE);
 }

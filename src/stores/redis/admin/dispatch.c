@@ -143,9 +143,11 @@ int hf__admin_run_single(hf__router *router, hf_request *request)
                           .config = router->config,
                           .env = router->env,
                           .request = request};
-    hf__findings findings = hf__findings_of(request);
 
     if (request->verb == HF_VERB_LIST || request->verb == HF_VERB_LIST_MARKS)
         return hf__redis_list(&admin);
-    return request->verb == HF_VERB_BREAK ? hf__redis_break(&admin) : hf__redis_check(&admin, &findings);
+    if (request->verb == HF_VERB_BREAK)
+        return hf__redis_break(&admin);
+    hf__findings findings = hf__findings_of(request);
+    return hf__redis_check(&admin, &findings);
 }
