@@ -5,9 +5,8 @@
 
 #include <holdfast.h>
 
+#include "base/array.h"
 #include "common/table.h"
-
-#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
 /* clang-format off */
 #define HOLDER_COLUMNS {"HOST", TABLE_TEXT}, {"PID", TABLE_NUMBER}, {"PROGRAM", TABLE_TEXT}, {"NOTE", TABLE_TEXT}, \

@@ -15,6 +15,7 @@
 #include <sys/random.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "common/duration.h"
 #include "common/exit.h"
 #include "common/help.h"
@@ -30,7 +31,6 @@
 #define SECONDS_MAX_MS 3600000
 #define TIMEOUT_MIN_MS 10 /* the library's bounds */
 #define TIMEOUT_MAX_MS 600000
-#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
 static const struct bench_scenario scenarios[] = {
     {"mutex", 2, "acquire and release an uncontended mutex", bench_mutex},

@@ -27,7 +27,7 @@ int hf__duration_check(int64_t ms, int64_t min_ms, const char *what, hf_error *e
                     ms, min_ms, HF_LEASE_MAX_MS);
 }
 
-static int check_options(const hf_options *options, int kind, hf_error *err)
+static int check_options(const hf_options *options, enum hf_kind kind, hf_error *err)
 {
     if (options->owner != HF_OWNER_THREAD && options->owner != HF_OWNER_HANDLE)
         return hf__fail(err, HF_EINVALID, "invalid owner %d; use HF_OWNER_THREAD or HF_OWNER_HANDLE", options->owner);
@@ -48,7 +48,7 @@ static int check_permits(int64_t limit, int64_t weight, hf_error *err)
     return HF_OK;
 }
 
-static int check_store(const hf_client *client, int kind, const hf_options *options, hf_error *err)
+static int check_store(const hf_client *client, enum hf_kind kind, const hf_options *options, hf_error *err)
 {
     const char *what = NULL;
 
@@ -81,7 +81,7 @@ static hf_lock *lock_alloc(const char *name, size_t name_len, const char *note)
     return lock;
 }
 
-static void lock_fill(hf_lock *lock, const hf_options *options, int kind, int mode, int64_t limit)
+static void lock_fill(hf_lock *lock, const hf_options *options, enum hf_kind kind, enum hf_mode mode, int64_t limit)
 {
     lock->kind = kind;
     lock->mode = mode;
@@ -114,7 +114,7 @@ static int join_client(hf_lock *lock, hf_client *client, hf_error *err)
     return status;
 }
 
-int hf__lock_new(hf_lock **lock, hf_client *client, const char *name, int kind, int mode, int64_t limit,
+int hf__lock_new(hf_lock **lock, hf_client *client, const char *name, enum hf_kind kind, enum hf_mode mode, int64_t limit,
                  const hf_options *given, hf_error *err)
 {
     hf_options options;

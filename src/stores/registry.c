@@ -11,6 +11,7 @@
 
 #include <holdfast/store.h>
 
+#include "base/array.h"
 #include "base/error.h"
 #include "core/stores.h"
 #include "stores/shared/trace/trace.h"
@@ -124,8 +125,6 @@ static const struct {
 
 /* Filled from the start, and never emptied. It has no mutex, because a forked child could inherit that locked. */
 static _Atomic(const hf_store_ops *) registered[REGISTERED_MAX];
-
-#define COUNT(array) (sizeof(array) / sizeof(array)[0])
 
 static const hf_store_ops *find_in(const hf_store_ops *const *list, size_t count, const char *scheme)
 {

@@ -8,9 +8,9 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "lib/apitest.h"
 
-#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 #define MINUTE_MS INT64_C(60000)
 
 static const char *const zones[] = {

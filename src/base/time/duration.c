@@ -2,17 +2,17 @@
 /* See duration.h. strtod() is not used: it depends on the locale and accepts "inf", exponents and hex. */
 #include "base/time/duration.h"
 
+#include <stdckdint.h>
 #include <string.h>
 #include <strings.h>
 
+#include "base/array.h"
 #include "base/error.h"
 
 #define BILLION INT64_C(1000000000)
 #define MINUTE_MS INT64_C(60000)
 #define HOUR_MS (60 * MINUTE_MS)
 #define DAY_MS (24 * HOUR_MS)
-
-#define COUNT(array) (sizeof(array) / sizeof(array)[0])
 
 /* Months and years have no fixed length. */
 static const hf__time_unit units[] = {
@@ -88,9 +88,8 @@ static const char *read_number(const char *text, number *n)
     if (!is_digit(text[text[0] == '.']))
         return NULL;
     for (; is_digit(*text); text++) {
-        if (n->whole > (INT64_MAX - 9) / 10)
+        if (ckd_mul(&n->whole, n->whole, 10) || ckd_add(&n->whole, n->whole, *text - '0'))
             return NULL;
-        n->whole = n->whole * 10 + (*text - '0');
     }
     if (*text != '.')
         return text;

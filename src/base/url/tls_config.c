@@ -124,7 +124,7 @@ void hf__tls_config_finish(hf__tls_config *tls)
     memset(tls, 0, sizeof *tls);
 }
 
-const char *hf__tls_risk(int verify)
+const char *hf__tls_risk(enum hf__tls_verify verify)
 {
     if (verify == HF__VERIFY_NONE)
         return "TLS without verification: an attacker on the network path can pose as the server, read the password, "

@@ -5,13 +5,13 @@
 
 #include "base/url/url_options.h"
 
-enum hf__tls_asked { HF__TLS_NO = 1, HF__TLS_YES };
-enum hf__tls_verify { HF__VERIFY_FULL = 1, HF__VERIFY_CA, HF__VERIFY_NONE };
+enum hf__tls_asked : int { HF__TLS_NO = 1, HF__TLS_YES };
+enum hf__tls_verify : int { HF__VERIFY_FULL = 1, HF__VERIFY_CA, HF__VERIFY_NONE };
 
 typedef struct hf__tls_config {
-    int   asked;        /* tls=: enum hf__tls_asked, or 0 */
+    enum hf__tls_asked asked; /* by tls=, or 0 */
     bool  on;           /* the result of the scheme and all options */
-    int   verify;       /* enum hf__tls_verify; 0 verifies fully too */
+    enum hf__tls_verify verify; /* 0 verifies fully too */
     int   skips_name;   /* ssl_check_hostname=false, which may stand beside tls-verify=none */
     int   checks_chain; /* ssl_verify_cert=true, which leaves open whether the name is verified */
     char *ca_file;      /* NULL: the system's CA certificates */
@@ -31,8 +31,8 @@ extern const hf__url_option hf__tls_options[];
 int  hf__tls_config_settle(hf__tls_config *tls, const char *scheme, const char *tls_scheme, hf_error *err);
 void hf__tls_config_finish(hf__tls_config *tls);
 
-/* What hf_check() says about an enum hf__tls_verify, or NULL if it verifies fully. */
-const char *hf__tls_risk(int verify);
+/* What hf_check() says about it, or NULL if it verifies fully. */
+const char *hf__tls_risk(enum hf__tls_verify verify);
 
 /* The OpenSSL in a wheel or a static program looks for CAs where the system that built it has them. Returns this
  * system's bundle if OpenSSL's `default_file` is missing and the environment names no CAs, and otherwise NULL. */

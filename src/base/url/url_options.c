@@ -7,12 +7,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/error.h"
 #include "base/time/duration.h"
 #include "base/url/url.h"
 
 #define FIELDS_MAX 64 /* of all the groups of one store */
-#define COUNT(array) (sizeof(array) / sizeof(array)[0])
 
 const hf__url_option hf__other_options[] = {{"*", HF__IGNORED}, {NULL}};
 

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/array.h"
 #include "base/error.h"
 #include "base/unicode.h"
 #include "base/url/driver_strings.h"
@@ -17,7 +18,6 @@
 #define UNSAFE "\"<>[\\]^`{|}" /* other parsers allow these in a query, and none of them has a meaning there */
 #define GO_WRAPPER "mysql://"
 #define SCHEME_SIZE 48
-#define COUNT(array) (sizeof(array) / sizeof(array)[0])
 
 /* The rewritten URL. What does not fit is dropped, and hf__url_parse() then refuses the URL as too long. */
 typedef struct output {

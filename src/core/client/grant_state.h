@@ -18,7 +18,7 @@ struct hf_lock;
 struct hf__once;
 struct hf__unconfirmed;
 
-enum hf__held_grant_state {
+enum hf__held_grant_state : unsigned char {
     HF__GRANT_CLAIM,    /* not granted yet: belongs to an acquire in progress */
     HF__GRANT_HELD,     /* granted, in the table */
     HF__GRANT_LOST,     /* expired or broken; in the table until its outermost release */
@@ -62,7 +62,7 @@ typedef struct hf__held_grant {
     int64_t                 requested_us;    /* for assertions: when the latest request for a lease was prepared */
     hf__levels              levels;          /* the list head, used by the first handle */
     unsigned                refs;
-    unsigned char           state;          /* enum hf__held_grant_state */
+    enum hf__held_grant_state state;
     bool                    fixed;          /* a fixed lease is checked but not renewed */
     bool                    notified;       /* a notification came after the last renewal was sent */
     bool                    attached;       /* made by hf_attach(): only an explicit release ends it in the store */

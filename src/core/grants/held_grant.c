@@ -330,7 +330,7 @@ static hf__levels *add_levels(hf__held_grant *held, hf_lock *lock)
     return levels;
 }
 
-bool hf__held_grant_enter(hf__held_grant *held, hf_lock *lock, int mode)
+bool hf__held_grant_enter(hf__held_grant *held, hf_lock *lock, enum hf_mode mode)
 {
     hf__levels *levels = find_levels(held, lock);
 
@@ -344,7 +344,7 @@ bool hf__held_grant_enter(hf__held_grant *held, hf_lock *lock, int mode)
     return true;
 }
 
-static bool remove_level(hf__levels *levels, int mode)
+static bool remove_level(hf__levels *levels, enum hf_mode mode)
 {
     unsigned *count = mode == HF_MODE_SHARED ? &levels->shared : &levels->exclusive;
 
@@ -356,7 +356,7 @@ static bool remove_level(hf__levels *levels, int mode)
 }
 
 /* Prefers a level of this handle to one that the owner took through another handle. */
-bool hf__held_grant_leave(hf__held_grant *held, hf_lock *lock, int mode)
+bool hf__held_grant_leave(hf__held_grant *held, hf_lock *lock, enum hf_mode mode)
 {
     hf__levels *own = find_levels(held, lock);
 
@@ -376,7 +376,7 @@ bool hf__held_grant_has_level(const hf__held_grant *held, const hf_lock *lock)
     return false;
 }
 
-unsigned hf__held_grant_levels(const hf__held_grant *held, int mode)
+unsigned hf__held_grant_levels(const hf__held_grant *held, enum hf_mode mode)
 {
     unsigned count = 0;
 

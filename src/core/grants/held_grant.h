@@ -52,14 +52,14 @@ void hf__held_grant_note_request(hf__held_grant *held, int64_t lease_ms, int64_t
 int64_t hf__held_grant_deadline(const hf__held_grant *held, int64_t lease_ms, int64_t sent_us);
 
 /* Entering adds a level, and fails if out of memory. Leaving removes one, and fails if there is none of that mode. */
-bool hf__held_grant_enter(hf__held_grant *held, struct hf_lock *lock, int mode);
-bool hf__held_grant_leave(hf__held_grant *held, struct hf_lock *lock, int mode);
+bool hf__held_grant_enter(hf__held_grant *held, struct hf_lock *lock, enum hf_mode mode);
+bool hf__held_grant_leave(hf__held_grant *held, struct hf_lock *lock, enum hf_mode mode);
 
 /* Drops the levels of a handle that is about to be freed, and all pointers to it. */
 void hf__held_grant_unlink(hf__held_grant *held, const struct hf_lock *lock);
 
 bool     hf__held_grant_has_level(const hf__held_grant *held, const struct hf_lock *lock);
-unsigned hf__held_grant_levels(const hf__held_grant *held, int mode);
+unsigned hf__held_grant_levels(const hf__held_grant *held, enum hf_mode mode);
 unsigned hf__held_grant_all_levels(const hf__held_grant *held);
 
 /* Sets the grant to lost if its deadline has passed. Returns true if the grant is lost. */

@@ -3,6 +3,7 @@
 #include "core/values/stamp.h"
 
 #include <inttypes.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -32,7 +33,7 @@ int64_t hf__fence_in_epoch(int64_t fence, int64_t epoch)
 {
     int64_t base = epoch * HF_EPOCH_FENCES;
 
-    return fence > 0 && fence <= INT64_MAX - base ? base + fence : 0;
+    return fence > 0 && !ckd_add(&fence, fence, base) ? fence : 0;
 }
 
 int hf__stamp_format(char stamp[HF_STAMP_SIZE], const hf_claim *claim, hf__issue issue, hf_error *err)

@@ -2,6 +2,7 @@
 #include "doctor/shared/grant.h"
 
 #include <inttypes.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -136,7 +137,7 @@ static int64_t read_highest_fence(hf__exam *exam)
     if (!hf__exam_value(exam, "SELECT max(substr(stamp, 38, 19)) FROM holdfast_guards", digits, sizeof digits))
         return -1;
     for (const char *at = digits; *at >= '0' && *at <= '9'; at++)
-        if (__builtin_mul_overflow(highest, 10, &highest) || __builtin_add_overflow(highest, *at - '0', &highest))
+        if (ckd_mul(&highest, highest, 10) || ckd_add(&highest, highest, *at - '0'))
             return INT64_MAX;
     return highest;
 }

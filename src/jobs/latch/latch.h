@@ -9,7 +9,7 @@
 #include "jobs/latch/input.h"
 #include "jobs/latch/survey.h"
 
-enum hf__work_state {
+enum hf__work_state : int {
     HF__WORK_MISSING,
     HF__WORK_LAST_TRY, /* which is running, or has failed */
     HF__WORK_GAVE_UP,
@@ -26,7 +26,7 @@ typedef struct hf__work {
     const hf__consumer *consumer;
     bool                known;     /* the store has had a trace of it */
     bool                used_up;   /* by the consumer's last success, so no period of it can count */
-    int                 state;     /* enum hf__work_state */
+    enum hf__work_state state;
     bool                seen;      /* the last survey of all marks has found its mark */
     bool                idle;      /* it had no holder after its last try had begun */
     int64_t             expiry_us; /* of its mark, at the earliest */

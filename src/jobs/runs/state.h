@@ -7,7 +7,7 @@
 #include "core/client/lock.h"
 #include "jobs/values/turns.h"
 
-enum hf__probe_step {
+enum hf__probe_step : int {
     HF__PROBE_NONE,
     HF__PROBE_ZONE,   /* precedes the claim on the period; see zone.h */
     HF__PROBE_RECORD, /* this and the next four look for a run under an earlier schedule; see edit.h */
@@ -21,7 +21,7 @@ enum hf__probe_step {
 
 /* The search for a run that has done the work, although the period has no mark. */
 typedef struct hf__job_probe {
-    int        step;           /* enum hf__probe_step */
+    enum hf__probe_step step;
     bool       is_first_sight; /* of an expression whose time has moved later */
     bool       of_success;     /* the step concerns the last success, and not the last run */
     bool       is_answered;    /* the acquire goes on after the probe's release */

@@ -7,7 +7,7 @@
 #include "base/error.h"
 #include "base/name.h"
 
-hf__demand hf__demand_of(int kind, int mode, int64_t limit, int64_t weight)
+hf__demand hf__demand_of(enum hf_kind kind, enum hf_mode mode, int64_t limit, int64_t weight)
 {
     if (mode == HF_MODE_COUNTED)
         return (hf__demand){kind, limit, weight};
@@ -33,7 +33,7 @@ int hf__claim_check_weight(const hf_claim *claim, hf_error *err)
                     demand.capacity);
 }
 
-const char *hf__kind_text(int kind)
+const char *hf__kind_text(enum hf_kind kind)
 {
     return kind == HF_KIND_SEMAPHORE ? "semaphore" : kind == HF_KIND_RW ? "reader/writer lock" : "mutex";
 }

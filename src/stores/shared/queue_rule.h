@@ -18,13 +18,13 @@
 
 /* What a claim asks of its name. */
 typedef struct hf__demand {
-    int     kind;     /* enum hf_kind */
+    enum hf_kind kind;
     int64_t capacity; /* of the name */
     int64_t weight;   /* the part of it that the claim takes */
 } hf__demand;
 
 /* `limit` and `weight` matter only with HF_MODE_COUNTED. */
-hf__demand hf__demand_of(int kind, int mode, int64_t limit, int64_t weight);
+hf__demand hf__demand_of(enum hf_kind kind, enum hf_mode mode, int64_t limit, int64_t weight);
 hf__demand hf__claim_demand(const hf_claim *claim);
 
 /* Returns HF_EINVALID if the claim would not fit even an idle name. */
@@ -40,7 +40,7 @@ static inline bool hf__demands_conflict(hf__demand a, hf__demand b)
 void hf__answer_conflict(hf_request *attempt, hf__demand other);
 
 /* "mutex", "reader/writer lock" or "semaphore". */
-const char *hf__kind_text(int kind);
+const char *hf__kind_text(enum hf_kind kind);
 
 /* The head of a queue, up to the claim that was added last. Zeroed, it is an empty queue. */
 typedef struct hf__tally {

@@ -10,10 +10,9 @@
 
 #include <cmocka.h>
 
+#include "base/array.h"
 #include "stores/shared/mark_rule.h"
 #include "stores/shared/queue_rule.h"
-
-#define COUNT(rows) (sizeof(rows) / sizeof(rows)[0])
 
 /* ---- The queue rule ---------------------------------------------------------------------------------------------- */
 

@@ -36,7 +36,7 @@ const char *hf__kube_server(const hf__kube_client *client); /* "https://host:por
 bool hf__kube_is_name(const char *name);
 
 /* The server's flow control may turn one kind of request away and serve the others. So each has its own pause. */
-enum hf__kube_purpose {
+enum hf__kube_purpose : int {
     HF__KUBE_LOCK,
     HF__KUBE_RENEW,
     HF__KUBE_WATCH,
@@ -52,7 +52,7 @@ typedef struct hf__kube_request {
     const json_t *body;   /* may be NULL */
     int64_t       deadline_us;
     const char   *path;    /* of something that is no Lease, such as "/version"; else NULL */
-    int           purpose; /* enum hf__kube_purpose */
+    enum hf__kube_purpose purpose;
 
     /* NULL, or a later deadline, which another thread may move back as far as deadline_us. Such a request is sent again
      * on a new connection after each resend_ms of silence. */

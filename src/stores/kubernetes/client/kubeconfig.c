@@ -7,12 +7,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "base/base64url.h"
 #include "base/error.h"
 #include "base/url/password.h"
 #include "stores/kubernetes/client/document.h"
 
-#define COUNT(array) (sizeof(array) / sizeof(array)[0])
 #define PATH_KEY "holdfast-path" /* added to each file's document */
 
 static int add_file(json_t *files, const char *path, hf_error *err)

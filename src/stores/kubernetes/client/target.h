@@ -6,6 +6,7 @@
 #include <jansson.h>
 
 #include "base/url/host_list.h"
+#include "base/url/tls_config.h"
 #include "base/url/url_options.h"
 
 typedef struct hf__kube_target {
@@ -17,7 +18,7 @@ typedef struct hf__kube_target {
     hf__host_port *host;
     size_t         host_count;
     bool           has_tls;
-    int            verify;       /* enum hf__tls_verify */
+    enum hf__tls_verify verify;
     char           source[200];  /* for messages */
     const char    *login_source; /* likewise: `source`, or the option that replaces its login */
     const char    *ca_source;    /* and its CA */

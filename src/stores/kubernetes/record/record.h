@@ -10,7 +10,7 @@
 #define HF__RECORD_WRITES 8
 
 /* The numbers are stored. */
-enum hf__claim_state {
+enum hf__claim_state : int {
     HF__CLAIM_LIVE = 0,
     HF__CLAIM_KEPT = 1,    /* released with keep_ms: it blocks others until it expires */
     HF__CLAIM_OUSTED = 2,  /* by a foreign holder or a deletion. It blocks others, as its client may not know yet */
@@ -20,8 +20,9 @@ enum hf__claim_state {
 
 typedef struct hf__record_claim {
     hf_id     id;
-    int       state; /* enum hf__claim_state */
-    int       kind, mode;
+    enum hf__claim_state state;
+    enum hf_kind kind;
+    enum hf_mode mode;
     int64_t   limit, weight;
     int64_t   ticket;
     bool      held;     /* by the queue rule, at the last hf__record_settle() */

@@ -10,7 +10,7 @@
 #include "stores/redis/admin/admin.h"
 #include "stores/redis/protocol/info.h"
 
-enum hf__saves { HF__SAVES_UNKNOWN = 0, HF__SAVES_NEVER, HF__SAVES_SOMETIMES };
+enum hf__saves : int { HF__SAVES_UNKNOWN = 0, HF__SAVES_NEVER, HF__SAVES_SOMETIMES };
 
 typedef struct hf__check {
     const hf__admin *admin;
@@ -18,7 +18,7 @@ typedef struct hf__check {
     int64_t          now_s;              /* the server's clock */
     char             fsync[16];          /* appendfsync; "" if unknown */
     int64_t          confirming;         /* how many replicas confirm a grant, if all connected ones do; else 0 */
-    int              saves;              /* enum hf__saves: automatic snapshots */
+    enum hf__saves saves; /* automatic snapshots */
     char             publish_error[160]; /* why scripts may not publish; "" if they may */
 } hf__check;
 

@@ -31,7 +31,7 @@
 
 #define HF__REPLICAS_REPORTED (-1) /* wait for the replicas that the master reports */
 
-enum hf__redis_layout {
+enum hf__redis_layout : int {
     HF__LAYOUT_REDISSON = 1, /* as the option counts */
     HF__LAYOUT_PLAIN,        /* SET NX PX, compare and delete */
 };
@@ -59,7 +59,7 @@ struct hf__redis_config {
     bool accepts_unsafe; /* ?accept-unsafe: see net/unsafe.h */
 
     /* Lock options. */
-    int     layout;              /* enum hf__redis_layout */
+    enum hf__redis_layout layout;
     char   *prefix;              /* prepended to each key; "" by default, never NULL */
     bool    fence_plain_counter; /* ?fence=redisson: INCR from 1, kept for ever */
     bool    notifications;       /* false: ?news=no, waiters poll */

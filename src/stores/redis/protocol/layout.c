@@ -2,6 +2,7 @@
 /* Formats and parses the names of keys, channels and owners. See layout.h. */
 #include "stores/redis/protocol/layout.h"
 
+#include <stdckdint.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -67,8 +68,8 @@ static bool half_parse(unsigned char *bytes, const char *digits)
 
     for (size_t i = 0; i < HALF_DIGITS; i++) {
         unsigned digit = (unsigned)(digits[i] - '0');
-        if (digit > 9 || __builtin_mul_overflow(half, (uint64_t)10, &half) ||
-            __builtin_add_overflow(half, (uint64_t)digit, &half))
+        if (digit > 9 || ckd_mul(&half, half, 10) ||
+            ckd_add(&half, half, digit))
             return false;
     }
     for (size_t i = sizeof half; i-- > 0; half >>= 8)

@@ -9,6 +9,7 @@
 #include <holdfast/store.h>
 
 #include "base/url/login.h"
+#include "base/url/tls_config.h"
 #include "stores/sql/server/driver/failover.h"
 
 #define HF__PG_KEYWORDS_MAX 48
@@ -28,7 +29,7 @@ typedef struct hf__pg_target {
     bool  notifications;
     int   connections;
     bool  tls;    /* the URL asks for TLS */
-    int   verify; /* enum hf__tls_verify if TLS is required and verifies less than fully; otherwise 0 */
+    enum hf__tls_verify verify; /* if TLS is required and verifies less than fully; otherwise 0 */
 
     /* Each is one of the keywords, or NULL. */
     const char *raised_by;     /* TLS is required only because of this option */

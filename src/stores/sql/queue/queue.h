@@ -24,8 +24,8 @@ typedef enum hf__liveness_state { HF__ALIVE, HF__DEAD, HF__UNSURE } hf__liveness
 typedef struct hf__place {
     int64_t      ticket;
     hf_id        id;
-    int          kind;
-    int          mode;
+    enum hf_kind kind;
+    enum hf_mode mode;
     int64_t      capacity;
     int64_t      weight;
     int64_t      weight_before; /* as it was when the transaction began */

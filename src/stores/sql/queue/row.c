@@ -2,6 +2,8 @@
 /* See row.h. */
 #include "stores/sql/queue/row.h"
 
+#include <stdckdint.h>
+
 #include "base/id.h"
 
 void hf__sql_bytes_read(void *to, size_t size, const hf__sql_value *column)
@@ -89,7 +91,7 @@ int64_t hf__sql_number_of(const char *text, size_t len)
     int64_t number = 0;
 
     for (size_t i = negative; i < len && text[i] >= '0' && text[i] <= '9'; i++)
-        if (__builtin_mul_overflow(number, 10, &number) || __builtin_add_overflow(number, text[i] - '0', &number))
+        if (ckd_mul(&number, number, 10) || ckd_add(&number, number, text[i] - '0'))
             return 0;
     return negative ? -number : number;
 }

@@ -197,7 +197,7 @@ static void on_withdrawn(hf__zk_op *op)
     hf__zk_op_done(op);
 }
 
-void hf__zk_withdraw_conflict(hf__zk_op *op, int kind, int64_t limit)
+void hf__zk_withdraw_conflict(hf__zk_op *op, enum hf_kind kind, int64_t limit)
 {
     const char *dir = op->claim->dir;
     char        printable[250];

@@ -28,7 +28,7 @@ void hf__zk_refuse(hf__zk_op *op, int64_t place); /* reports op->blocker as the 
 /* These remove the claim's nodes and then end the operation: with op->status if that is a failure, else with
  * op->answer. The data of the node holder_path, if given, describes the holder. */
 void hf__zk_withdraw(hf__zk_op *op, const char *holder_path);
-void hf__zk_withdraw_conflict(hf__zk_op *op, int kind, int64_t limit);
+void hf__zk_withdraw_conflict(hf__zk_op *op, enum hf_kind kind, int64_t limit);
 void hf__zk_withdraw_exhausted(hf__zk_op *op); /* the sequence numbers are used up */
 void hf__zk_withdraw_full(hf__zk_op *op);      /* hf__zk_claim_reserve() has failed */
 

@@ -20,7 +20,7 @@ void hf__zk_mark_read(hf__zk_op *op, const char *path)
     hf__zk_get(op, path, NULL);
 }
 
-int hf__zk_mark_from_reply(const hf__zk_call *get, int64_t now_ms, hf__stored_mark *mark)
+enum hf__zk_mark_state hf__zk_mark_from_reply(const hf__zk_call *get, int64_t now_ms, hf__stored_mark *mark)
 {
     int64_t age_ms = now_ms > get->stat.mtime ? now_ms - get->stat.mtime : 0;
 

@@ -16,7 +16,7 @@
 #define HF__ZK_MARK_READ_CALLS 2
 #define HF__ZK_MARK_FOLDER_CALLS 3
 
-enum hf__zk_mark_state {
+enum hf__zk_mark_state : int {
     HF__ZK_MARK_ABSENT,
     HF__ZK_MARK_EXPIRED,
     HF__ZK_MARK_LIVE,
@@ -29,8 +29,8 @@ hf__zk_call *hf__zk_read_clock(hf__zk_op *op);
 /* Reads the clock and then the mark. */
 void hf__zk_mark_read(hf__zk_op *op, const char *path);
 
-/* Judges the reply to a get at the servers' time now_ms. Returns an enum hf__zk_mark_state. */
-int hf__zk_mark_from_reply(const hf__zk_call *get, int64_t now_ms, hf__stored_mark *mark);
+/* Judges the reply to a get at the servers' time now_ms. */
+enum hf__zk_mark_state hf__zk_mark_from_reply(const hf__zk_call *get, int64_t now_ms, hf__stored_mark *mark);
 
 /* The same for a batch that ends with hf__zk_mark_read() for op->claim. Updates the claim's `has_mark`. */
 int hf__zk_mark_from_batch(hf__zk_op *op, hf__stored_mark *mark);

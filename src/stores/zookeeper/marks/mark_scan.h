@@ -15,7 +15,7 @@ typedef struct hf__zk_scanned {
     const char     *path;
     const char     *bucket_path;
     int             bucket_version; /* read before the mark */
-    int             state;          /* enum hf__zk_mark_state */
+    enum hf__zk_mark_state state;
     hf__stored_mark mark;
 } hf__zk_scanned;
 

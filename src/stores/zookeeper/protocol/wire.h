@@ -15,7 +15,7 @@
 #include "base/buffer.h"
 #include "stores/zookeeper/protocol/codes.h"
 
-enum hf__zk_type {
+enum hf__zk_type : int {
     HF__ZK_CREATE_OP = 1, /* only in a multi: its reply has no stat */
     HF__ZK_DELETE_OP = 2,
     HF__ZK_EXISTS_OP = 3,
@@ -29,7 +29,7 @@ enum hf__zk_type {
     HF__ZK_CREATE_CONTAINER_OP = 19,
 };
 
-enum hf__zk_node_mode {
+enum hf__zk_node_mode : int {
     HF__ZK_PERSISTENT_NODE = 0,
     HF__ZK_EPHEMERAL_NODE = 1,
     HF__ZK_EPHEMERAL_SEQUENTIAL_NODE = 3,
@@ -53,12 +53,12 @@ typedef struct hf__zk_handshake {
 } hf__zk_handshake;
 
 typedef struct hf__zk_request {
-    int         type; /* enum hf__zk_type */
+    enum hf__zk_type type;
     const char *path;
     const char *data; /* create, set */
     size_t      len;
     int         version;      /* delete, set, check; -1: any */
-    int         mode;         /* create: enum hf__zk_node_mode */
+    enum hf__zk_node_mode mode; /* create */
     bool        creator_only; /* create: only the session's user gets access */
     bool        watch;        /* exists, get, children */
 

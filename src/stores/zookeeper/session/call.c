@@ -157,7 +157,7 @@ static hf__zk_call *queue(hf__zk_call *call, const hf__zk_request *request)
     return call;
 }
 
-static hf__zk_call *create(hf__zk_call *call, const char *path, const char *data, size_t len, int mode)
+static hf__zk_call *create(hf__zk_call *call, const char *path, const char *data, size_t len, enum hf__zk_node_mode mode)
 {
     int type = mode == HF__ZK_CONTAINER_NODE ? HF__ZK_CREATE_CONTAINER_OP : HF__ZK_CREATE2_OP;
 
@@ -169,7 +169,7 @@ static hf__zk_call *create(hf__zk_call *call, const char *path, const char *data
                                          .creator_only = call->op->zk->config.digest != NULL});
 }
 
-hf__zk_call *hf__zk_create(hf__zk_op *op, const char *path, const char *data, size_t len, int mode)
+hf__zk_call *hf__zk_create(hf__zk_op *op, const char *path, const char *data, size_t len, enum hf__zk_node_mode mode)
 {
     return create(add(op), path, data, len, mode);
 }

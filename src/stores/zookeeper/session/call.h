@@ -10,7 +10,7 @@
 
 /* Each function adds one call to the operation's batch, and returns it. hf__zk_batch_sent() sends the batch. A claim's
  * nodes get op->node_data. */
-hf__zk_call *hf__zk_create(hf__zk_op *op, const char *path, const char *data, size_t len, int mode);
+hf__zk_call *hf__zk_create(hf__zk_op *op, const char *path, const char *data, size_t len, enum hf__zk_node_mode mode);
 hf__zk_call *hf__zk_create_claim(hf__zk_op *op, const char *dir, int role);
 hf__zk_call *hf__zk_create_permit(hf__zk_op *op, int64_t index); /* `index` counts within the grant */
 hf__zk_call *hf__zk_delete(hf__zk_op *op, const char *path);

@@ -17,7 +17,7 @@ struct hf__zk_call {
     hf__zk_op    *op;
     hf__zk_call  *prev, *next; /* in zk->sent_calls */
     int32_t       xid;
-    int           type;     /* enum hf__zk_type */
+    enum hf__zk_type type;
     int           rc;       /* of codes.h, or HF__ZK_PENDING */
     int           first_rc; /* multi: of its first change */
     char         *path;     /* create: the new node. For other calls the step may keep a path here */

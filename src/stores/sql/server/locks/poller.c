@@ -2,6 +2,7 @@
 /* See poller.h. */
 #include "stores/sql/server/locks/poller.h"
 
+#include <stdckdint.h>
 #include <string.h>
 #include <sys/param.h>
 #include <utlist.h>
@@ -199,7 +200,7 @@ static bool on_row(void *arg, const hf__sql_value *columns, int count)
         t->name_len = name->len;
         t->taken = t->position = 0;
     }
-    if (__builtin_add_overflow(t->taken, columns[COLUMN_WEIGHT].number, &t->taken))
+    if (ckd_add(&t->taken, t->taken, columns[COLUMN_WEIGHT].number))
         t->taken = INT64_MAX;
     if (t->taken <= columns[COLUMN_CAPACITY].number)
         return true;
