@@ -70,7 +70,7 @@ int hf__bell_arm(hf__bell *bell)
     return bell->wakeup.fd;
 }
 
-bool hf__bell_has_rung(hf__bell *bell)
+bool hf__bell_take_ring(hf__bell *bell)
 {
     return atomic_exchange(&bell->rung, false);
 }

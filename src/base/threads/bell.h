@@ -20,10 +20,10 @@ void      hf__bell_give_back(hf__bell *bell); /* NULL is allowed */
 /* Async-signal-safe, and keeps errno. */
 void hf__bells_ring(void);
 
-/* Returns a descriptor that becomes readable at the next ring. Ask hf__bell_has_rung() before sleeping on it. */
+/* Returns a descriptor that becomes readable at the next ring. Call hf__bell_take_ring() before sleeping on it. */
 int hf__bell_arm(hf__bell *bell);
 
 /* Whether the bell has rung since the last call. It makes no system call. */
-bool hf__bell_has_rung(hf__bell *bell);
+bool hf__bell_take_ring(hf__bell *bell);
 
 #endif

@@ -344,7 +344,7 @@ static void notice_stops(hf_client *client)
         return;
     if (worker->ready == NULL) /* the worker may sleep next */
         worker->loop.fd = hf__bell_arm(worker->bell);
-    if (hf__bell_has_rung(worker->bell))
+    if (hf__bell_take_ring(worker->bell))
         hf__acquires_notice_stops(client);
 }
 

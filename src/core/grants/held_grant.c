@@ -246,7 +246,7 @@ void hf__held_grant_fill_mark(hf__held_grant *held, hf_request *request, int64_t
     request->attempt.marked = ignore_mark;
 }
 
-bool hf__held_grant_mark_is_settled(hf__held_grant *held, const hf_request *attempt)
+bool hf__held_grant_settle_mark(hf__held_grant *held, const hf_request *attempt)
 {
     bool written = attempt->status == HF_OK && attempt->verdict.answer == HF_GRANTED;
     bool refused = attempt->status == HF_EREFUSED || (held->optional && attempt->status == HF_EEXHAUSTED);

@@ -34,7 +34,7 @@ void hf__held_grant_fill_release(hf__held_grant *held, hf_request *request, int6
 /* For a claim whose only purpose is its mark. The first prepares its attempt, and the second takes the reply. It
  * returns false if the attempt is to be repeated; otherwise the mark is written, or counted as unrecorded. */
 void hf__held_grant_fill_mark(hf__held_grant *held, hf_request *request, int64_t deadline_us, int64_t now_us);
-bool hf__held_grant_mark_is_settled(hf__held_grant *held, const hf_request *attempt);
+bool hf__held_grant_settle_mark(hf__held_grant *held, const hf_request *attempt);
 
 /* Returns the time until the local deadline, or 0 if the grant is not held. */
 int64_t hf__held_grant_left_ms(const hf__held_grant *held, int64_t now_us);

@@ -149,7 +149,7 @@ static void handle_attempt(const hf__release_retry *retry, int64_t now_us)
     hf__held_grant *held = retry->held;
 
     held->claim.cookie = retry->claim.cookie;
-    held->pending_attempt = !hf__held_grant_mark_is_settled(held, &retry->request);
+    held->pending_attempt = !hf__held_grant_settle_mark(held, &retry->request);
     hf__held_grant_note_request(held, held->claim.lease_ms, now_us);
     if (held->pending_attempt) {
         back_off(held, now_us);

@@ -72,7 +72,7 @@ static const char *remedy_for_table(hf__exam *exam)
     return error == NO_PROCEDURE ? "install the schema" : "restore it; see docs/operation/schema.md";
 }
 
-static bool has_table(hf__exam *exam, const char *name)
+static bool check_table_exists(hf__exam *exam, const char *name)
 {
     if (error_of(exam, "SELECT 1 FROM", name, " WHERE FALSE") != NO_TABLE)
         return true;
@@ -230,7 +230,7 @@ static void check(hf__exam *exam)
 
     if (is_too_old(exam))
         return;
-    if (!has_table(exam, "holdfast_done") || !has_table(exam, "holdfast_guards") || !hf__exam_run(exam, "tables"))
+    if (!check_table_exists(exam, "holdfast_done") || !check_table_exists(exam, "holdfast_guards") || !hf__exam_run(exam, "tables"))
         return;
     for (size_t i = 0; hf__next_object(exam->dialect, &i, &object);)
         if (strcmp(object.type, "PROCEDURE") == 0)

@@ -125,7 +125,7 @@ hf__held_grant *hf__job_record_on_reply(hf__held_grant *record, hf_request *requ
 
     record->client->stats.server_errors += request->status != HF_OK;
     if (request->verb == HF_VERB_ATTEMPT) {
-        if (!hf__held_grant_mark_is_settled(record, request)) {
+        if (!hf__held_grant_settle_mark(record, request)) {
             hf__pending_release_add_attempt(record, now_us);
             return NULL;
         }

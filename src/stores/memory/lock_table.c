@@ -84,7 +84,7 @@ static void table_free(lock_table *table)
 }
 
 /* Under tables_mutex, which is all that guards a table without clients. */
-static bool is_needed(lock_table *table, int64_t now_us)
+static bool is_needed(const lock_table *table, int64_t now_us)
 {
     const claim_row *row;
 
@@ -94,7 +94,6 @@ static bool is_needed(lock_table *table, int64_t now_us)
         DL_FOREACH (queue->rows, row)
             if (row->detached && row->expires_us > now_us)
                 return true;
-    hf__mark_table_expire(&table->marks, now_us);
     return table->marks.by_name != NULL;
 }
 
@@ -104,11 +103,14 @@ void hf__lock_table_close(lock_table *table)
 
     pthread_mutex_lock(&tables_mutex);
     table->refs--;
-    DL_FOREACH_SAFE (tables, each, next)
+    DL_FOREACH_SAFE (tables, each, next) {
+        if (each->refs == 0)
+            hf__mark_table_expire(&each->marks, hf__now_us());
         if (!is_needed(each, hf__now_us())) {
             DL_DELETE(tables, each);
             table_free(each);
         }
+    }
     pthread_mutex_unlock(&tables_mutex);
 }
 

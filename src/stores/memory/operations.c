@@ -19,20 +19,24 @@ static bool is_live(const claim_row *row, int64_t now_us)
     return row != NULL && row->expires_us > now_us && (row->store != NULL || row->detached);
 }
 
-static bool has_tombstone(lock_table *table, const hf_id *id, int64_t now_us)
+static void expire_tombstones(lock_table *table, int64_t now_us)
 {
     tombstone *entry, *next;
-    bool       found = false;
 
     DL_FOREACH_SAFE (table->tombstones, entry, next) {
         if (entry->until_us < now_us) {
             DL_DELETE(table->tombstones, entry);
             free(entry);
-        } else if (hf__id_equal(&entry->id, id)) {
-            found = true;
         }
     }
-    return found;
+}
+
+static bool has_tombstone(const lock_table *table, const hf_id *id)
+{
+    for (const tombstone *entry = table->tombstones; entry != nullptr; entry = entry->next)
+        if (hf__id_equal(&entry->id, id))
+            return true;
+    return false;
 }
 
 static bool add_tombstone(lock_table *table, const hf_request *request)
@@ -201,7 +205,8 @@ void hf__lock_table_attempt(lock_table *table, struct memory_store *store, hf_re
     if (request->status != HF_OK)
         return;
     request->attempt.late = now_us > request->not_after_us;
-    if (request->attempt.late || has_tombstone(table, &claim->id, now_us)) {
+    expire_tombstones(table, now_us);
+    if (request->attempt.late || has_tombstone(table, &claim->id)) {
         request->status = hf__fail(&request->err, HF_EUNREACHABLE, "the attempt came too late");
         return;
     }

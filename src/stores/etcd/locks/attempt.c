@@ -366,7 +366,7 @@ static int run_rounds(attempt *a)
     do {
         status = run_round(a);
         a->tentative = false;
-    } while (status == AGAIN || hf__etcd_lease_was_gone(a->op, status));
+    } while (status == AGAIN || hf__etcd_forget_gone_lease(a->op, status));
     return status;
 }
 

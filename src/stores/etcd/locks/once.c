@@ -89,7 +89,7 @@ static int write_mark(hf__etcd_op *op, hf__etcd_claim *claim, const char *key, c
         if (value->state == HF__ETCD_DONE)
             hf__etcd_delete(&op->call.request, HF__THEN, claim->key);
         status = hf__etcd_claim_commit(op, claim);
-    } while (hf__etcd_lease_was_gone(op, status));
+    } while (hf__etcd_forget_gone_lease(op, status));
     *written = hf__etcd_succeeded(op->call.reply);
     if (*written)
         delete_later(op, key, hf__etcd_revision(op->call.reply), value->lease_ms);
@@ -126,7 +126,7 @@ int hf__etcd_count_keyless_try(hf__etcd_op *op, const hf_claim *requested, const
         hf__etcd_if_empty(&op->call.request, prefix);
         add_put(op, mark->key.text, &lease, value);
         status = hf__etcd_commit(op);
-    } while (hf__etcd_lease_was_gone(op, status));
+    } while (hf__etcd_forget_gone_lease(op, status));
     *written = hf__etcd_succeeded(op->call.reply);
     if (*written)
         delete_later(op, mark->key.text, hf__etcd_revision(op->call.reply), value.lease_ms);
@@ -158,7 +158,7 @@ static int keep_tries(hf__etcd_op *op, const hf__etcd_claim *holder, hf__etcd_ma
         hf__etcd_if_modified(&op->call.request, mark->key.text, mark->modified);
         add_put(op, mark->key.text, &lease, mark->value);
         status = hf__etcd_commit(op);
-    } while (hf__etcd_lease_was_gone(op, status));
+    } while (hf__etcd_forget_gone_lease(op, status));
     if (hf__etcd_succeeded(op->call.reply))
         delete_later(op, mark->key.text, hf__etcd_revision(op->call.reply), keep_ms);
     return status;

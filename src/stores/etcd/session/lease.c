@@ -99,7 +99,7 @@ int hf__etcd_shared_lease(hf__etcd_op *op, int64_t ttl_ms, hf__etcd_lease *lease
     return HF_OK;
 }
 
-bool hf__etcd_lease_was_gone(hf__etcd_op *op, int status)
+bool hf__etcd_forget_gone_lease(hf__etcd_op *op, int status)
 {
     if (status >= 0 || !hf__etcd_refused_with(op->call.err, HF__GRPC_NOT_FOUND))
         return false;

@@ -21,6 +21,6 @@ hf__etcd_lease hf__etcd_shared_lease_find(hf__etcd *etcd, int64_t ttl_ms);
 int            hf__etcd_shared_lease(hf__etcd_op *op, int64_t ttl_ms, hf__etcd_lease *lease);
 
 /* Returns whether `status` says that a lease is gone. The shared leases are then forgotten, and a retry may succeed. */
-bool hf__etcd_lease_was_gone(hf__etcd_op *op, int status);
+bool hf__etcd_forget_gone_lease(hf__etcd_op *op, int status);
 
 #endif

@@ -78,7 +78,7 @@ static int write_guard(hf__etcd_op *op, hf__etcd_session session)
 
     hf__etcd_put_guard(&op->call.request, op->etcd->guard_key.text, session.lease.id);
     status = hf__etcd_commit(op);
-    if (status != HF_OK && !hf__etcd_lease_was_gone(op, status))
+    if (status != HF_OK && !hf__etcd_forget_gone_lease(op, status))
         return status;
     session.guard = hf__etcd_revision(op->call.reply);
     replace(op->etcd, session.lease.id, status == HF_OK ? session : (hf__etcd_session){0});

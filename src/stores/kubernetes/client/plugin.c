@@ -209,7 +209,7 @@ static int start(hf__kube_plugin **plugin, const hf__kube_target *t, const json_
 /* ---- Waiting ---- */
 
 /* If the program reaps all children or ignores SIGCHLD, the exit code is lost and only the output counts. */
-static bool has_ended(hf__kube_plugin *p)
+static bool try_reap(hf__kube_plugin *p)
 {
     if (p->pid != 0 && waitpid(p->pid, &p->wait_status, WNOHANG) != 0)
         p->pid = 0;
@@ -234,7 +234,7 @@ static void read_output(hf__kube_plugin *p, int stream)
 static bool await_end(hf__kube_plugin *p, int stop_fd, int64_t until_us)
 {
     for (;;) {
-        bool          ended = has_ended(p);
+        bool          ended = try_reap(p);
         struct pollfd stop = {.fd = stop_fd, .events = POLLIN};
 
         read_output(p, OUT);
@@ -291,7 +291,7 @@ void hf__kube_plugin_free(hf__kube_plugin *plugin)
 {
     if (plugin == NULL)
         return;
-    if (!has_ended(plugin) && kill(-plugin->pid, SIGKILL) == 0)
+    if (!try_reap(plugin) && kill(-plugin->pid, SIGKILL) == 0)
         await_end(plugin, -1, hf__after_ms(hf__now_us(), 1000));
     for (int i = 0; i < STREAMS; i++) {
         if (plugin->fds[i] >= 0)

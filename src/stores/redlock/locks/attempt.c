@@ -329,7 +329,7 @@ static bool is_worth_waiting(hf__round *round)
 {
     if (servers_with(round, HF__VOTE_PENDING) == 0)
         return false;
-    return round->quorum.store->fenced || hf__quorum_may_linger(&round->quorum);
+    return round->quorum.store->fenced || hf__quorum_try_linger(&round->quorum);
 }
 
 /* Two addresses of one server may both have granted before the duplicate was detected. The caller holds the mutex. */

@@ -76,7 +76,7 @@ static bool is_worth_waiting(hf__round *round)
 {
     for (size_t i = 0; i < round->quorum.store->count; i++)
         if (round->votes[i] == HF__VOTE_PENDING)
-            return hf__quorum_may_linger(&round->quorum);
+            return hf__quorum_try_linger(&round->quorum);
     return false;
 }
 

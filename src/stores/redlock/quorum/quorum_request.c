@@ -63,7 +63,7 @@ static void wake(const hf__quorum_request *quorum)
         hf__wakeup_set(&quorum->wakeup);
 }
 
-bool hf__quorum_may_linger(hf__quorum_request *quorum)
+bool hf__quorum_try_linger(hf__quorum_request *quorum)
 {
     if (!quorum->driven || quorum->decide_now)
         return false;

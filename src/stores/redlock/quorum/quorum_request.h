@@ -31,7 +31,7 @@ void hf__quorum_unref(hf__quorum_request *quorum);
 
 /* Whether a decided request may wait briefly for the remaining replies. If so, the driver calls decide() afterwards.
  * The caller holds the mutex. */
-bool hf__quorum_may_linger(hf__quorum_request *quorum);
+bool hf__quorum_try_linger(hf__quorum_request *quorum);
 
 /* Completes the core's request. The caller must not hold the mutex. */
 void hf__quorum_complete(hf__quorum_request *quorum);

@@ -118,7 +118,7 @@ void hf__db_openings_finish(hf__db *db)
 /* ---- For a request ----------------------------------------------------------------------------------------------- */
 
 /* Takes over a login that has ended meanwhile. Returns whether the connection is open. */
-static bool has_opened(hf__db_conn *conn)
+static bool take_opening(hf__db_conn *conn)
 {
     if (conn->opening != NULL && await_opening(conn, 0))
         finish_opening(conn, NULL);
@@ -130,11 +130,11 @@ static hf__db_conn *trade_while_opening(hf__db *db, hf__db_conn *closed, int64_t
 {
     hf__db_conn *conn;
 
-    if (has_opened(closed) || (closed->opening == NULL && !start_opening(db, closed)))
+    if (take_opening(closed) || (closed->opening == NULL && !start_opening(db, closed)))
         return closed;
     until_us = MIN(until_us, hf__after_ms(hf__now_us(), atomic_load(&db->login_ms)));
     conn = hf__pool_trade(&db->pool, closed, until_us);
-    has_opened(conn);
+    take_opening(conn);
     return conn;
 }
 

@@ -313,7 +313,7 @@ static void run_group(hf__db_group *group)
 
 /* Far from the server, the requests are left to the other connections during a login. If that has failed, a group
  * reports why. */
-static bool is_still_opening(hf__db *db, hf__db_conn *conn)
+static bool leave_to_others_during_login(hf__db *db, hf__db_conn *conn)
 {
     if (conn->open || !hf__db_is_far(db))
         return false;
@@ -350,7 +350,7 @@ static void send_next(hf__db_sender *sender)
         stand_aside(sender);
         return;
     }
-    if (is_still_opening(db, group.conn)) {
+    if (leave_to_others_during_login(db, group.conn)) {
         hf__db_checkin(db, group.conn, &group.batch);
         return;
     }

@@ -449,7 +449,7 @@ static bool try_uncontended(attempt_state *op)
     int64_t last;
     bool    granted;
 
-    if (op->claim->cookie != 0 || op->claim->once != NULL || !hf__db_may_be_uncontended(op->db, op->claim, &last))
+    if (op->claim->cookie != 0 || op->claim->once != NULL || !hf__db_take_uncontended_hint(op->db, op->claim, &last))
         return false;
     op->status = hf__db_uncontended_join(op->db, op->conn, &op->batch, op->request, last, &granted);
     op->doubt = op->doubt || op->conn->in_doubt;

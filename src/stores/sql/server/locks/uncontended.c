@@ -98,7 +98,7 @@ void hf__db_idle_names_free(hf__db *db)
 
 /* ---- Contention hints -------------------------------------------------------------------------------------------- */
 
-bool hf__db_may_be_uncontended(hf__db *db, const hf_claim *claim, int64_t *last)
+bool hf__db_take_uncontended_hint(hf__db *db, const hf_claim *claim, int64_t *last)
 {
     unsigned hash = hash_of(claim), now = hint_of(db, hash);
 

@@ -9,7 +9,7 @@
 
 /* hf__db_uncontended_join() sets *granted if it succeeds. hf__db_uncontended_leave() releases a claim whose cookie says
  * that it is uncontended. */
-bool hf__db_may_be_uncontended(hf__db *db, const hf_claim *claim, int64_t *last);
+bool hf__db_take_uncontended_hint(hf__db *db, const hf_claim *claim, int64_t *last);
 void hf__db_idle_names_free(hf__db *db);
 bool hf__db_has_seen(hf__db *db, const hf_claim *claim); /* the name probably has a row */
 void hf__db_update_hint(hf__db *db, const hf_claim *claim, bool alone);
