@@ -418,6 +418,24 @@ static void a_missing_right_is_refused_before_the_work(void **state)
     must_close(client);
 }
 
+static bool expect_nothing_on_marks(const hf_finding *finding, void *)
+{
+    assert_string_not_equal(finding->topic, "marks");
+    return true;
+}
+
+static void a_check_does_not_approve_rights_that_it_could_not_try(void **)
+{
+    hf_client *client = open_via_proxy();
+
+    complete_name(client, "checked", nullptr);
+    proxy_add(relay, &(proxy_rule){.way = PROXY_UP, .what = PROXY_CUT, .match = "FROM holdfast_mark WHERE FALSE"});
+    int status = hf_check(client, expect_nothing_on_marks, nullptr, nullptr);
+    proxy_clear(relay);
+    assert_status(HF_EUNREACHABLE, status);
+    must_close(client);
+}
+
 static int run_cases(void)
 {
     const struct CMUnitTest tests[] = {
@@ -429,6 +447,7 @@ static int run_cases(void)
         cmocka_unit_test(half_a_completion_blocks_no_other_client),
         cmocka_unit_test(a_completion_in_a_new_session_wakes_the_waiter),
         cmocka_unit_test(a_release_by_token_admits_the_waiter),
+        cmocka_unit_test(a_check_does_not_approve_rights_that_it_could_not_try),
         cmocka_unit_test_setup_teardown(the_first_once_adds_its_table, create_released, drop_released),
         cmocka_unit_test_setup_teardown(a_user_with_the_released_grants_lacks_only_once, create_released,
                                         drop_released),
