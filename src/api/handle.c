@@ -114,8 +114,8 @@ static int join_client(hf_lock *lock, hf_client *client, hf_error *err)
     return status;
 }
 
-int hf__lock_new(hf_lock **lock, hf_client *client, const char *name, enum hf_kind kind, enum hf_mode mode, int64_t limit,
-                 const hf_options *given, hf_error *err)
+int hf__lock_new(hf_lock **lock, hf_client *client, const char *name, enum hf_kind kind, enum hf_mode mode,
+                 int64_t limit, const hf_options *given, hf_error *err)
 {
     hf_options options;
     size_t     name_len;

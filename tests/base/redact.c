@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "base/array.h"
+#define COUNT(array) (sizeof(array) / sizeof(array)[0])
 
 /* What stands before and after the password. */
 static const char *const urls[][2] = {

@@ -9,16 +9,16 @@ enum hf__tls_asked : int { HF__TLS_NO = 1, HF__TLS_YES };
 enum hf__tls_verify : int { HF__VERIFY_FULL = 1, HF__VERIFY_CA, HF__VERIFY_NONE };
 
 typedef struct hf__tls_config {
-    enum hf__tls_asked asked; /* by tls=, or 0 */
-    bool  on;           /* the result of the scheme and all options */
-    enum hf__tls_verify verify; /* 0 verifies fully too */
-    int   skips_name;   /* ssl_check_hostname=false, which may stand beside tls-verify=none */
-    int   checks_chain; /* ssl_verify_cert=true, which leaves open whether the name is verified */
-    char *ca_file;      /* NULL: the system's CA certificates */
-    char *cert_file;    /* the client certificate, with key_file; may be NULL */
-    char *key_file;
-    char *tls_name; /* the name that the certificate must have; NULL: the host's */
-    bool  http2;    /* offer HTTP/2 through ALPN */
+    enum hf__tls_asked  asked;        /* by tls=, or 0 */
+    bool                on;           /* the result of the scheme and all options */
+    enum hf__tls_verify verify;       /* 0 verifies fully too */
+    int                 skips_name;   /* ssl_check_hostname=false, which may stand beside tls-verify=none */
+    int                 checks_chain; /* ssl_verify_cert=true, which leaves open whether the name is verified */
+    char               *ca_file;      /* NULL: the system's CA certificates */
+    char               *cert_file;    /* the client certificate, with key_file; may be NULL */
+    char               *key_file;
+    char               *tls_name; /* the name that the certificate must have; NULL: the host's */
+    bool                http2;    /* offer HTTP/2 through ALPN */
 } hf__tls_config;
 
 /* Fills a zeroed hf__tls_config. */

@@ -230,7 +230,8 @@ static void check(hf__exam *exam)
 
     if (is_too_old(exam))
         return;
-    if (!check_table_exists(exam, "holdfast_done") || !check_table_exists(exam, "holdfast_guards") || !hf__exam_run(exam, "tables"))
+    if (!check_table_exists(exam, "holdfast_done") || !check_table_exists(exam, "holdfast_guards") ||
+        !hf__exam_run(exam, "tables"))
         return;
     for (size_t i = 0; hf__next_object(exam->dialect, &i, &object);)
         if (strcmp(object.type, "PROCEDURE") == 0)

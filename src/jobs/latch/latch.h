@@ -24,8 +24,8 @@ typedef struct hf__work {
     char               *success; /* the name of its record of a success, if a later period may count; otherwise empty */
     int64_t             begun_ms;
     const hf__consumer *consumer;
-    bool                known;     /* the store has had a trace of it */
-    bool                used_up;   /* by the consumer's last success, so no period of it can count */
+    bool                known;   /* the store has had a trace of it */
+    bool                used_up; /* by the consumer's last success, so no period of it can count */
     enum hf__work_state state;
     bool                seen;      /* the last survey of all marks has found its mark */
     bool                idle;      /* it had no holder after its last try had begun */

@@ -22,11 +22,11 @@ enum hf__probe_step : int {
 /* The search for a run that has done the work, although the period has no mark. */
 typedef struct hf__job_probe {
     enum hf__probe_step step;
-    bool       is_first_sight; /* of an expression whose time has moved later */
-    bool       of_success;     /* the step concerns the last success, and not the last run */
-    bool       is_answered;    /* the acquire goes on after the probe's release */
-    hf__period period;         /* this and the writer are from the record */
-    hf_holder  writer;
+    bool                is_first_sight; /* of an expression whose time has moved later */
+    bool                of_success;     /* the step concerns the last success, and not the last run */
+    bool                is_answered;    /* the acquire goes on after the probe's release */
+    hf__period          period;         /* this and the writer are from the record */
+    hf_holder           writer;
 
     int64_t       runs;   /* the number of the job's last run */
     int64_t       number; /* of the run whose entry is read */

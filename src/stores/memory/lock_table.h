@@ -30,7 +30,7 @@ typedef struct claim_row {
     hf__demand           demand;
     int64_t              limit; /* as the claim gave it */
     int64_t              expires_us;
-    enum hf_mode mode;
+    enum hf_mode         mode;
     bool                 granted;  /* the row fits the capacity */
     bool                 watching; /* the client wants notifications */
     bool                 pending;  /* a notification fell due while the row was not watched */

@@ -19,8 +19,8 @@
 /* What a claim asks of its name. */
 typedef struct hf__demand {
     enum hf_kind kind;
-    int64_t capacity; /* of the name */
-    int64_t weight;   /* the part of it that the claim takes */
+    int64_t      capacity; /* of the name */
+    int64_t      weight;   /* the part of it that the claim takes */
 } hf__demand;
 
 /* `limit` and `weight` matter only with HF_MODE_COUNTED. */

@@ -46,8 +46,8 @@ typedef enum hf__etcd_state {
 typedef struct hf__etcd_value {
     hf_id          id; /* of the claim */
     hf__etcd_state state;
-    enum hf_kind kind; /* 0: another library's claim */
-    enum hf_mode mode;
+    enum hf_kind   kind; /* 0: another library's claim */
+    enum hf_mode   mode;
     int64_t        limit, weight;
     int64_t        fence;      /* 0: the revision that wrote this value */
     int64_t        lease_ms;   /* counted from the write */

@@ -46,12 +46,12 @@ enum hf__kube_purpose : int {
 };
 
 typedef struct hf__kube_request {
-    const char   *method; /* "GET", "POST", "PUT" or "DELETE" */
-    const char   *name;   /* of a Lease; NULL: all Leases of the namespace */
-    const char   *query;  /* without the '?', and percent-encoded; may be NULL */
-    const json_t *body;   /* may be NULL */
-    int64_t       deadline_us;
-    const char   *path;    /* of something that is no Lease, such as "/version"; else NULL */
+    const char           *method; /* "GET", "POST", "PUT" or "DELETE" */
+    const char           *name;   /* of a Lease; NULL: all Leases of the namespace */
+    const char           *query;  /* without the '?', and percent-encoded; may be NULL */
+    const json_t         *body;   /* may be NULL */
+    int64_t               deadline_us;
+    const char           *path; /* of something that is no Lease, such as "/version"; else NULL */
     enum hf__kube_purpose purpose;
 
     /* NULL, or a later deadline, which another thread may move back as far as deadline_us. Such a request is sent again

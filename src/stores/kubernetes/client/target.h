@@ -13,15 +13,15 @@ typedef struct hf__kube_target {
     json_t *context;        /* owns what the next five point to */
     json_t *cluster, *user; /* as hf__kubeconfig_read() gives them, whatever their source */
     const char *namespace;
-    const char    *server; /* its URL */
-    const char    *prefix; /* the path in that URL, such as a gateway has; without a last '/' */
-    hf__host_port *host;
-    size_t         host_count;
-    bool           has_tls;
+    const char         *server; /* its URL */
+    const char         *prefix; /* the path in that URL, such as a gateway has; without a last '/' */
+    hf__host_port      *host;
+    size_t              host_count;
+    bool                has_tls;
     enum hf__tls_verify verify;
-    char           source[200];  /* for messages */
-    const char    *login_source; /* likewise: `source`, or the option that replaces its login */
-    const char    *ca_source;    /* and its CA */
+    char                source[200];  /* for messages */
+    const char         *login_source; /* likewise: `source`, or the option that replaces its login */
+    const char         *ca_source;    /* and its CA */
 } hf__kube_target;
 
 /* `target` starts zeroed. Call hf__kube_target_finish() after a failure too. */

@@ -19,14 +19,14 @@ enum hf__claim_state : int {
 };
 
 typedef struct hf__record_claim {
-    hf_id     id;
+    hf_id                id;
     enum hf__claim_state state;
-    enum hf_kind kind;
-    enum hf_mode mode;
-    int64_t   limit, weight;
-    int64_t   ticket;
-    bool      held;     /* by the queue rule, at the last hf__record_settle() */
-    bool      renewed;  /* its client renews it after each third of its span */
+    enum hf_kind         kind;
+    enum hf_mode         mode;
+    int64_t              limit, weight;
+    int64_t              ticket;
+    bool                 held;    /* by the queue rule, at the last hf__record_settle() */
+    bool                 renewed; /* its client renews it after each third of its span */
     bool      detached; /* a token's holder learns its lease without a write, so only the server's clock ends it */
     hf__term  term;
     hf_holder holder;

@@ -18,7 +18,7 @@ typedef struct hf__check {
     int64_t          now_s;              /* the server's clock */
     char             fsync[16];          /* appendfsync; "" if unknown */
     int64_t          confirming;         /* how many replicas confirm a grant, if all connected ones do; else 0 */
-    enum hf__saves saves; /* automatic snapshots */
+    enum hf__saves   saves;              /* automatic snapshots */
     char             publish_error[160]; /* why scripts may not publish; "" if they may */
 } hf__check;
 

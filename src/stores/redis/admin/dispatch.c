@@ -137,12 +137,12 @@ int hf__admin_run_cluster(hf__router *router, hf_request *request)
 
 int hf__admin_run_single(hf__router *router, hf_request *request)
 {
-    hf__single  *single = (hf__single *)router;
-    hf__admin    admin = {.node = &single->node,
-                          .sentinel = single->sentinel,
-                          .config = router->config,
-                          .env = router->env,
-                          .request = request};
+    hf__single *single = (hf__single *)router;
+    hf__admin   admin = {.node = &single->node,
+                         .sentinel = single->sentinel,
+                         .config = router->config,
+                         .env = router->env,
+                         .request = request};
 
     if (request->verb == HF_VERB_LIST || request->verb == HF_VERB_LIST_MARKS)
         return hf__redis_list(&admin);

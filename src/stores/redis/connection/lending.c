@@ -8,7 +8,8 @@
 /* A program that has not read the last reply has no empty queue, and so cannot prolong the lending. */
 static bool is_uncontended(const hf__multiplexer *mux)
 {
-    return mux->queue.tail - mux->queue.head <= 1 && mux->queue.sent == mux->queue.tail && mux->state == HF__MUX_OPEN && !mux->unsent;
+    return mux->queue.tail - mux->queue.head <= 1 && mux->queue.sent == mux->queue.tail && mux->state == HF__MUX_OPEN &&
+           !mux->unsent;
 }
 
 bool hf__lending_begin(hf__multiplexer *mux)

@@ -74,8 +74,7 @@ static int64_t loop_poll_for(hf__multiplexer *mux, struct pollfd *want)
  * way. */
 static bool reading_is_deferred(const hf__multiplexer *mux)
 {
-    return !mux->leading && mux->state == HF__MUX_OPEN && !mux->unsent &&
-           mux->plan.defer_until_us > hf__now_us();
+    return !mux->leading && mux->state == HF__MUX_OPEN && !mux->unsent && mux->plan.defer_until_us > hf__now_us();
 }
 
 /* Input that no command awaits is left for the next leader. It would wake the loop again and again, so it ends the
@@ -126,7 +125,8 @@ static int64_t loop_step(void *arg, struct pollfd *poll)
     hf__lending_review(mux);
     if (mux->lending.is_active || reading_is_deferred(mux)) {
         poll->fd = -1;
-        mux->plan.due_us = MIN(mux->lending.is_active ? mux->lending.until_us : mux->plan.defer_until_us, mux->queue.due_us);
+        mux->plan.due_us =
+            MIN(mux->lending.is_active ? mux->lending.until_us : mux->plan.defer_until_us, mux->queue.due_us);
         pthread_mutex_unlock(&mux->mutex);
         return mux->plan.due_us;
     }
@@ -246,7 +246,8 @@ void hf__multiplexer_free(hf__multiplexer *mux)
     if (mux == NULL)
         return;
     hf__multiplexer_shutdown(mux);
-    HF_ASSERT(!mux->leading && !mux->sending && mux->followers == nullptr, "no thread uses a multiplexer that is freed");
+    HF_ASSERT(!mux->leading && !mux->sending && mux->followers == nullptr,
+              "no thread uses a multiplexer that is freed");
     if (mux->queue.head < mux->queue.sent)
         hf__connection_reset(mux->conn);
     else

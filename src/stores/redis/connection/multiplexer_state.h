@@ -9,12 +9,14 @@
  * NO WAKE-UP IS LOST, because each of these checks and the step that follows it happen under the mutex:
  *
  *  - A driver tests its `finished` flag, and then joins `followers`. A thread that has called done() takes the mutex
- *    afterwards, and wakes the followers whose flags are set. So the driver sees its flag, or the waker sees the driver.
+ *    afterwards, and wakes the followers whose flags are set. So either the driver sees its flag, or that thread sees
+ *    the driver.
  *  - A thread that gives up the lead passes it on: to the first follower, or to the event loop if work is left. The
  *    follower may have finished meanwhile, but then passes the lead on in its turn.
  *  - A thread that adds work drives at once, or compares the work with `plan`. That is what the event loop will do
  *    unless it is woken, so the thread wakes it if the plan would miss a reply or a deadline.
- *  - Nobody waits for the sender, which goes on until the queue is sent. If the socket is full, it wakes the event loop.
+ *  - Nobody waits for the sender, which goes on until the queue is sent. If the socket is full, the sender wakes the
+ *    event loop.
  */
 #ifndef HF_REDIS_MULTIPLEXER_STATE_H
 #define HF_REDIS_MULTIPLEXER_STATE_H

@@ -336,7 +336,8 @@ static bool send_all(batch *b)
             continue;
         left[count++] = it;
         item_command(it, b->text.bytes + it->from, it->len);
-        if (hf__multiplexer_take_first_use(it->routed.node->mux, it->script)) /* a slow server leaves no time for NOSCRIPT */
+        if (hf__multiplexer_take_first_use(it->routed.node->mux,
+                                           it->script)) /* a slow server leaves no time for NOSCRIPT */
             add_source(it);
     }
     /* The caller drives one multiplexer. The event loop handles the others. */

@@ -60,14 +60,14 @@ struct hf__redis_config {
 
     /* Lock options. */
     enum hf__redis_layout layout;
-    char   *prefix;              /* prepended to each key; "" by default, never NULL */
-    bool    fence_plain_counter; /* ?fence=redisson: INCR from 1, kept for ever */
-    bool    notifications;       /* false: ?news=no, waiters poll */
-    int64_t fair_wait_ms;        /* ?fair-wait: how long a dead waiter can block a fair queue; default 5 s */
-    int64_t fence_keep_ms;       /* how long a fence outlives its last use, at most */
-    bool    forgets_fences;      /* see lua/part_forget_fences.lua */
-    int     replicas;            /* ?replicas: how many must confirm a grant, or HF__REPLICAS_REPORTED */
-    int64_t replicas_timeout_ms; /* the time that they have for it; default 1 s */
+    char                 *prefix;              /* prepended to each key; "" by default, never NULL */
+    bool                  fence_plain_counter; /* ?fence=redisson: INCR from 1, kept for ever */
+    bool                  notifications;       /* false: ?news=no, waiters poll */
+    int64_t               fair_wait_ms;   /* ?fair-wait: how long a dead waiter can block a fair queue; default 5 s */
+    int64_t               fence_keep_ms;  /* how long a fence outlives its last use, at most */
+    bool                  forgets_fences; /* see lua/part_forget_fences.lua */
+    int                   replicas;       /* ?replicas: how many must confirm a grant, or HF__REPLICAS_REPORTED */
+    int64_t               replicas_timeout_ms; /* the time that they have for it; default 1 s */
 
     int64_t server_timeout_ms;
 };

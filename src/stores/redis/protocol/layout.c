@@ -68,8 +68,7 @@ static bool half_parse(unsigned char *bytes, const char *digits)
 
     for (size_t i = 0; i < HALF_DIGITS; i++) {
         unsigned digit = (unsigned)(digits[i] - '0');
-        if (digit > 9 || ckd_mul(&half, half, 10) ||
-            ckd_add(&half, half, digit))
+        if (digit > 9 || ckd_mul(&half, half, 10) || ckd_add(&half, half, digit))
             return false;
     }
     for (size_t i = sizeof half; i-- > 0; half >>= 8)

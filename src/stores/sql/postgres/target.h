@@ -21,14 +21,14 @@ typedef enum hf__pg_use { HF__PG_FOR_LOCKS, HF__PG_FOR_GUARDS } hf__pg_use;
 typedef struct hf__pg_target {
     hf__pg_use use;
 
-    char *url; /* without secrets */
-    char *keywords[HF__PG_KEYWORDS_MAX + 1];
-    char *values[HF__PG_KEYWORDS_MAX + 1];
-    int   count;
-    bool  create;
-    bool  notifications;
-    int   connections;
-    bool  tls;    /* the URL asks for TLS */
+    char               *url; /* without secrets */
+    char               *keywords[HF__PG_KEYWORDS_MAX + 1];
+    char               *values[HF__PG_KEYWORDS_MAX + 1];
+    int                 count;
+    bool                create;
+    bool                notifications;
+    int                 connections;
+    bool                tls;    /* the URL asks for TLS */
     enum hf__tls_verify verify; /* if TLS is required and verifies less than fully; otherwise 0 */
 
     /* Each is one of the keywords, or NULL. */

@@ -12,11 +12,11 @@
 #define HF__ZK_PAGE_MAX 64 /* with the largest results, other replies wait behind 4 MiB */
 
 typedef struct hf__zk_scanned {
-    const char     *path;
-    const char     *bucket_path;
-    int             bucket_version; /* read before the mark */
+    const char            *path;
+    const char            *bucket_path;
+    int                    bucket_version; /* read before the mark */
     enum hf__zk_mark_state state;
-    hf__stored_mark mark;
+    hf__stored_mark        mark;
 } hf__zk_scanned;
 
 /* op->state begins with this. The caller zeroes it and sets the two steps. */

@@ -53,14 +53,14 @@ typedef struct hf__zk_handshake {
 } hf__zk_handshake;
 
 typedef struct hf__zk_request {
-    enum hf__zk_type type;
-    const char *path;
-    const char *data; /* create, set */
-    size_t      len;
-    int         version;      /* delete, set, check; -1: any */
-    enum hf__zk_node_mode mode; /* create */
-    bool        creator_only; /* create: only the session's user gets access */
-    bool        watch;        /* exists, get, children */
+    enum hf__zk_type      type;
+    const char           *path;
+    const char           *data; /* create, set */
+    size_t                len;
+    int                   version;      /* delete, set, check; -1: any */
+    enum hf__zk_node_mode mode;         /* create */
+    bool                  creator_only; /* create: only the session's user gets access */
+    bool                  watch;        /* exists, get, children */
 
     const struct hf__zk_request *parts; /* multi */
     size_t                       part_count;

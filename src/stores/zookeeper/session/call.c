@@ -157,7 +157,8 @@ static hf__zk_call *queue(hf__zk_call *call, const hf__zk_request *request)
     return call;
 }
 
-static hf__zk_call *create(hf__zk_call *call, const char *path, const char *data, size_t len, enum hf__zk_node_mode mode)
+static hf__zk_call *create(hf__zk_call *call, const char *path, const char *data, size_t len,
+                           enum hf__zk_node_mode mode)
 {
     int type = mode == HF__ZK_CONTAINER_NODE ? HF__ZK_CREATE_CONTAINER_OP : HF__ZK_CREATE2_OP;
 

@@ -25,8 +25,8 @@ struct hf__zk_claim {
     bool           kept;           /* released with keep_ms; no longer renewed */
     bool           dead;           /* released or expired: its nodes must be removed */
     bool           cleaning_up;    /* an operation is removing them */
-    enum hf_kind kind;
-    enum hf_mode mode;
+    enum hf_kind   kind;
+    enum hf_mode   mode;
     int64_t        limit, weight, fence;
     char          *dir;       /* the lock's folder */
     char          *queue_dir; /* the folder of its queue node */

@@ -14,21 +14,21 @@
 
 /* One call to the server, and its reply. */
 struct hf__zk_call {
-    hf__zk_op    *op;
-    hf__zk_call  *prev, *next; /* in zk->sent_calls */
-    int32_t       xid;
+    hf__zk_op       *op;
+    hf__zk_call     *prev, *next; /* in zk->sent_calls */
+    int32_t          xid;
     enum hf__zk_type type;
-    int           rc;       /* of codes.h, or HF__ZK_PENDING */
-    int           first_rc; /* multi: of its first change */
-    char         *path;     /* create: the new node. For other calls the step may keep a path here */
-    hf__zk_stat   stat;
-    char        **names; /* children: their names */
-    size_t        count;
-    char         *data; /* get: the node's data */
-    size_t        data_len;
-    bool          creates;  /* creates a node of the claim */
-    bool          optional; /* a refusal does not fail the batch: a folder may exist, for example */
-    hf__zk_watch *watch;    /* the watch that the call sets */
+    int              rc;       /* of codes.h, or HF__ZK_PENDING */
+    int              first_rc; /* multi: of its first change */
+    char            *path;     /* create: the new node. For other calls the step may keep a path here */
+    hf__zk_stat      stat;
+    char           **names; /* children: their names */
+    size_t           count;
+    char            *data; /* get: the node's data */
+    size_t           data_len;
+    bool             creates;  /* creates a node of the claim */
+    bool             optional; /* a refusal does not fail the batch: a folder may exist, for example */
+    hf__zk_watch    *watch;    /* the watch that the call sets */
 };
 
 typedef void hf__zk_step(hf__zk_op *op);

@@ -131,7 +131,8 @@ static bool is_alone(const attempt_state *op)
 /* Whether the mark that was read last refuses the claim. */
 static bool is_marked(const attempt_state *op)
 {
-    return hf__mark_refuses(op->mark.found, op->claim, op->joining == HF__DB_FOUND_IDLE || op->request->verdict.answer == HF_GRANTED);
+    return hf__mark_refuses(op->mark.found, op->claim,
+                            op->joining == HF__DB_FOUND_IDLE || op->request->verdict.answer == HF_GRANTED);
 }
 
 /* The positions of a join's statements in its batch. */
@@ -146,7 +147,7 @@ static join_statements add_join(attempt_state *op, bool create_row)
     hf__sql_value        args[] = {name_of(op), once != NULL ? HF__BYTES(once->digest, HF_DIGEST_SIZE) : HF__NUMBER(0),
                                    HF__NUMBER(once != NULL ? once->tries : 0),
                                    HF__BYTES(op->claim->id.bytes, sizeof op->claim->id.bytes)};
-    join_statements at = {.create_row = op->batch.count};
+    join_statements      at = {.create_row = op->batch.count};
 
     if (create_row)
         hf__batch_add(&op->batch, once != NULL ? HF__DB_CREATE_ROW_ONCE : HF__DB_CREATE_ROW, args, 4);
@@ -334,9 +335,9 @@ static next_step decide_present(attempt_state *op, hf__place *place)
     bool    granted = hf__queue_granted(&op->q.queue, place);
     int64_t left_ms = hf__ms_until(place->expires_us, op->q.now_us);
     bool    counts = granted && hf__mark_must_count(op->mark.found, op->claim);
-    bool    renews =
-        hf__db_has_just_joined(op) ? granted && may_be_awaited(op, place) : granted || is_stale(op, place->expires_us - op->q.now_us);
-    int renewed = 1;
+    bool    renews = hf__db_has_just_joined(op) ? granted && may_be_awaited(op, place)
+                                                : granted || is_stale(op, place->expires_us - op->q.now_us);
+    int     renewed = 1;
 
     if (op->conn == NULL && (counts || renews))
         return READ_AGAIN;
@@ -604,8 +605,8 @@ int hf__db_attempt(hf__db *db, hf_request *request)
 
 /* ---- After a group's round trip ---------------------------------------------------------------------------------- */
 
-/* A new claim has just joined if its whole lease lies after the start of the batch. A queued claim that has lost its row
- * joins again. An empty queue does not prove the name idle: the group may have skipped another client's join. */
+/* A new claim has just joined if its whole lease lies after the start of the batch. A queued claim that has lost its
+ * row joins again. An empty queue does not prove the name idle: the group may have skipped another client's join. */
 static next_step decide_seen(attempt_state *op, const hf__db_sighting *seen)
 {
     const hf__place *place = hf__queue_find(&op->q.queue, &op->claim->id);
@@ -627,7 +628,8 @@ static next_step decide_seen(attempt_state *op, const hf__db_sighting *seen)
             forget_ticket(op);
         return JOIN_AGAIN;
     }
-    if (op->claim->cookie == 0 && place != NULL && place->expires_us >= hf__after_ms(seen->started_us, op->claim->lease_ms))
+    if (op->claim->cookie == 0 && place != NULL &&
+        place->expires_us >= hf__after_ms(seen->started_us, op->claim->lease_ms))
         op->joining = seen->entered ? HF__DB_JOINED_AS_HOLDER : HF__DB_JOINED;
     return decide(op);
 }
@@ -652,7 +654,8 @@ hf__db_progress hf__db_attempt_settle(hf__db *db, hf_request *request, const hf_
                         .wake_count = seen->wake_count};
     next_step     step = decide_seen(&op, seen);
     bool          marked = step == DONE && is_marked(&op);
-    bool skipped = seen->sight == HF__DB_SAW_QUEUE ? step == JOIN_AGAIN && may_join_in_group(&op) : seen->sight != HF__DB_SAW_NOTHING;
+    bool          skipped = seen->sight == HF__DB_SAW_QUEUE ? step == JOIN_AGAIN && may_join_in_group(&op)
+                                                            : seen->sight != HF__DB_SAW_NOTHING;
 
     fail_if_in_doubt(&op);
     if (op.status == HF_OK && (step != DONE || (marked && claim->cookie != 0))) {

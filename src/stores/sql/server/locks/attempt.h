@@ -17,14 +17,14 @@ enum hf__db_sight : unsigned char {
 
 typedef struct hf__db_sighting {
     enum hf__db_sight sight;
-    bool         in_doubt; /* the batch was sent twice */
-    bool         entered;  /* a queued claim is now granted and renewed; a new one was granted as it joined */
-    hf__db_queue q;
-    hf__db_stay  stay;
-    hf__sql_mark mark;
-    int64_t      started_us; /* the server's clock before the batch */
-    uint64_t     wake_count; /* the waiters' wake count before the batch */
-    int          conn;
+    bool              in_doubt; /* the batch was sent twice */
+    bool              entered;  /* a queued claim is now granted and renewed; a new one was granted as it joined */
+    hf__db_queue      q;
+    hf__db_stay       stay;
+    hf__sql_mark      mark;
+    int64_t           started_us; /* the server's clock before the batch */
+    uint64_t          wake_count; /* the waiters' wake count before the batch */
+    int               conn;
 } hf__db_sighting;
 
 int hf__db_attempt(hf__db *db, hf_request *request);

@@ -58,8 +58,8 @@ typedef enum waker { POLL, LEADER, OWN_RELEASE, NOTIFIER } waker;
 
 /* A predecessor of this client is a leader too while it waits, because it may give up. A notifier that needs no named
  * lock costs nothing per waiter, and replaces the leader. The caller holds the waiters' mutex. */
-static waker choose_waker(hf__db_attempt_state *op, hf__db_waiter *waiter, const hf__place *place, const hf__place *pred,
-                          const blockers *ahead)
+static waker choose_waker(hf__db_attempt_state *op, hf__db_waiter *waiter, const hf__place *place,
+                          const hf__place *pred, const blockers *ahead)
 {
     hf__db *db = op->db;
     bool    local = pred != NULL ? hf__id_equal(&pred->liveness.client, ahead->client) : ahead->all_local;
@@ -115,7 +115,7 @@ static bool register_waiter(hf__db_attempt_state *op, const hf__place *place, co
     int64_t          quiet_until_us = end_of_quiet_us(ms);
     hf__db_waiter   *waiter;
     waker            by = POLL;
-    bool missed = false;
+    bool             missed = false;
 
     if (hf__db_has_just_joined(op))
         hf__db_waiters_remove(&db->waiters, db->base.env, &op->claim->id);
