@@ -4,7 +4,5 @@
 /* ccache 4.7 overlooks a change of an embedded file, unless the source has the word __TIME__. */
 const unsigned char notices[] = {
 #embed "../../LICENSE" suffix(, )
-#ifdef NOTICES
 #embed NOTICES suffix(, )
-#endif
     0};
