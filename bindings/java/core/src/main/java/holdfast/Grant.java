@@ -18,7 +18,8 @@ import java.util.concurrent.CompletableFuture;
 public final class Grant implements AutoCloseable {
     private final GrantState state;
 
-    private Grant(GrantState state) {
+    /** Unlike with {@link #of}, the state does not keep this object reachable. */
+    Grant(GrantState state) {
         this.state = state;
     }
 

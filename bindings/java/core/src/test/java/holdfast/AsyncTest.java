@@ -8,6 +8,7 @@ import static holdfast.Support.assertCode;
 import static holdfast.Support.until;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 import static java.util.concurrent.CompletableFuture.failedFuture;
+import static java.util.concurrent.TimeUnit.HOURS;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.junit.jupiter.api.Assertions.*;
@@ -18,9 +19,11 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
@@ -109,6 +112,8 @@ class AsyncTest {
                 future -> future.thenAccept(work).cancel(false),
                 future -> future.thenAcceptAsync(work).thenApply(_ -> "").orTimeout(1, MILLISECONDS),
                 future -> future.exceptionally(_ -> null).cancel(false),
+                future -> future.orTimeout(1, HOURS).thenAccept(work).cancel(false),
+                future -> List.of(future.thenAccept(work), future.copy()).forEach(stage -> stage.cancel(false)),
                 future -> {
                     CompletableFuture<Grant> timeout = new CompletableFuture<>();
                     future.applyToEither(timeout, _ -> "");
@@ -150,6 +155,78 @@ class AsyncTest {
         stage.cancel(false);
         function.run();
         assertNothingIsLeft("a");
+    }
+
+    @Test
+    void anObserverThatGivesUpLeavesTheWaitToTheOthers() throws Throwable {
+        List<Function<CompletableFuture<Grant>, CompletableFuture<?>>> others =
+                List.of(future -> future.thenApply(grant -> grant), CompletableFuture::allOf);
+        for (var other : others) {
+            Grant holder = store.lock("a");
+            CompletableFuture<Grant> future = store.lockAsync("a");
+            CompletableFuture<?> waiting = other.apply(future);
+            future.thenRun(() -> {}).cancel(false);
+            assertNull(await(future.copy().completeOnTimeout(null, 1, MILLISECONDS)));
+            holder.close();
+            await(waiting);
+            future.join().close();
+        }
+    }
+
+    @Test
+    void aLaterStageClosesTheGrantAlthoughItWasCancelled() throws Throwable {
+        for (boolean isGranted : List.of(false, true)) {
+            Grant holder = store.lock("a");
+            CompletableFuture<Grant> future = store.lockAsync("a");
+            if (isGranted) await(holder.closeAsync().thenCompose(_ -> future));
+            CompletableFuture<Runnable> queued = new CompletableFuture<>();
+            CompletableFuture<Void> last =
+                    future.thenApplyAsync(grant -> grant, queued::complete).thenCompose(Grant::closeAsync);
+            holder.close();
+            Runnable passThrough = await(queued);
+            assertTrue(last.cancel(false));
+            passThrough.run();
+            assertFalse(future.join().isHeld());
+        }
+    }
+
+    /** As Reactor does when its subscriber leaves just then, the function ignores the grant. */
+    @Test
+    void aGrantThatIsDroppedAfterALateCancellationIsReleased() throws Throwable {
+        await(store.lockAsync("never closed"));
+        CompletableFuture<Grant> kept = store.lockAsync("kept");
+        await(kept);
+        assertFalse(kept.cancel(true));
+        dropGrant();
+        until(() -> {
+            System.gc();
+            return store.holders("a").isEmpty();
+        });
+        assertTrue(kept.join().isHeld());
+        assertEquals(1, store.holders("never closed").size());
+    }
+
+    void dropGrant() throws Throwable {
+        CompletableFuture<Grant> future = store.lockAsync("a");
+        await(future.handle((_, _) -> null));
+        assertFalse(future.cancel(true));
+    }
+
+    @Test
+    void aTimeoutOfGetLeavesNoLockAndAllowsAnotherGet() throws Throwable {
+        List<Function<CompletableFuture<Grant>, CompletableFuture<?>>> returns =
+                List.of(future -> future, CompletableFuture::copy, CompletableFuture::allOf);
+        for (var askAgain : returns) {
+            Grant holder = store.lock("a");
+            CompletableFuture<Grant> future = store.lockAsync("a");
+            assertThrows(TimeoutException.class, () -> future.get(1, MILLISECONDS));
+            assertEquals(1, figure("waiting"));
+            holder.close();
+            assertNothingIsLeft("a");
+            await(askAgain.apply(future));
+            assertTrue(future.join().isHeld());
+            future.join().close();
+        }
     }
 
     @Test

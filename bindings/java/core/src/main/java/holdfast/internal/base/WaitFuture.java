@@ -1,36 +1,39 @@
 // SPDX-License-Identifier: MIT
 package holdfast.internal.base;
 
+import java.util.ArrayDeque;
+import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.Executor;
-import java.util.function.BiConsumer;
-import java.util.function.BiFunction;
-import java.util.function.Consumer;
-import java.util.function.Function;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * The future of a wait for a lock. A plain future skips the function of a stage that was cancelled or has timed out, so
- * nobody would close its grant. This one is cancelled when any stage that depends on it ends first. And once it has its
- * value, it calls each function that takes the value, because the application gets only a copy of that function's stage.
+ * The future of a wait for a lock, or a stage that was made from it. The wait is cancelled when each chain of its
+ * stages has ended early, and nothing else depends on it.
  */
-public final class WaitFuture<T> extends CompletableFuture<T> {
-    private final Queue<CompletableFuture<?>> stages = new ConcurrentLinkedQueue<>();
-    private volatile boolean hasWorkBegun;
+public class WaitFuture<T> extends CompletableFuture<T> {
+    private final WaitFuture<?> root;
+    private final Queue<WaitFuture<?>> stages = new ConcurrentLinkedQueue<>();
+    /** The stages and the actions of {@link #onEnd}. Any further dependent is a blocked thread or a foreign future. */
+    private final AtomicInteger knownDependents = new AtomicInteger();
 
-    private final class Stage<U> extends CompletableFuture<U> {
-        @Override
-        public <V> CompletableFuture<V> newIncompleteFuture() {
-            return WaitFuture.this.newIncompleteFuture();
-        }
-    }
+    private volatile boolean isCancelling;
+    private volatile boolean hasWorkBegun;
 
     /** The last step of a call. */
     public interface Outcome<T> {
         T get() throws Throwable;
+    }
+
+    public WaitFuture() {
+        root = this;
+    }
+
+    protected WaitFuture(WaitFuture<?> source) {
+        root = source.root;
     }
 
     /** Returns the error that a dependent stage has wrapped. */
@@ -38,35 +41,46 @@ public final class WaitFuture<T> extends CompletableFuture<T> {
         return error instanceof CompletionException && error.getCause() != null ? error.getCause() : error;
     }
 
-    /** Runs the action when the future has ended in any way. */
+    /** Runs the action when the future has ended in any way. It makes no stage, so it does not keep the wait alive. */
     public void onEnd(Runnable action) {
-        onEnd(this, action);
+        knownDependents.incrementAndGet();
+        completedFuture(this).thenCompose(self -> self).whenComplete((_, _) -> action.run());
     }
 
-    /** allOf() gives a plain future, which is no stage of this one. */
-    private static void onEnd(CompletableFuture<?> future, Runnable action) {
-        allOf(future).whenComplete((_, _) -> action.run());
-    }
-
-    /** Tells whether nobody wants the value. A stage may have ended whose own dependents are still running. */
+    /** Cancels the wait if nobody wants its value, and tells whether it has ended. */
     public boolean isGivenUp() {
-        if (stages.stream().anyMatch(CompletableFuture::isDone)) giveUp();
+        if (!hasWorkBegun && (!isWanted() || isCancelling)) cancel(false);
         return isDone();
+    }
+
+    private boolean isWanted() {
+        Queue<WaitFuture<?>> open = new ArrayDeque<>(List.of(this));
+        while (open.poll() instanceof WaitFuture<?> future) {
+            if (future.stages.isEmpty() || future.hasUnknownDependents()) return true;
+            for (WaitFuture<?> stage : future.stages) {
+                if (!future.hasLost(stage)) open.add(stage);
+            }
+        }
+        return false;
+    }
+
+    private boolean hasLost(WaitFuture<?> stage) {
+        return stage.isCancelling || stage.isCompletedExceptionally() || (stage.isDone() && !isDone());
+    }
+
+    private boolean hasUnknownDependents() {
+        return getNumberOfDependents() > knownDependents.get();
+    }
+
+    /** Tells whether a stage, a thread or another future would get the value. */
+    protected boolean hasListeners() {
+        return !stages.isEmpty() || hasUnknownDependents();
     }
 
     /** Ends the wait of a future that gives the result of work. Returns false if that work must not begin. */
     public boolean beginWork() {
         hasWorkBegun = !isGivenUp();
         return hasWorkBegun;
-    }
-
-    private void giveUp() {
-        if (!hasWorkBegun) cancel(false);
-    }
-
-    /** Completes the future, and returns false if nobody gets the value. */
-    public boolean offer(T value) {
-        return !isGivenUp() && complete(value);
     }
 
     /** Takes the step even if the future has ended, and passes on its result or its error. */
@@ -78,88 +92,41 @@ public final class WaitFuture<T> extends CompletableFuture<T> {
         }
     }
 
+    /** A cancellation first makes its exception. That takes long enough for a grant to pass a caller who has left. */
+    @Override
+    public boolean cancel(boolean mayInterrupt) {
+        if (!isDone()) isCancelling = true;
+        return super.cancel(mayInterrupt);
+    }
+
     @Override
     public <U> CompletableFuture<U> newIncompleteFuture() {
-        if (isDone()) return new CompletableFuture<>();
-        CompletableFuture<U> stage = new Stage<>();
+        return root.isDone() ? new CompletableFuture<>() : adopt(new WaitFuture<>(this));
+    }
+
+    protected <U> CompletableFuture<U> adopt(WaitFuture<U> stage) {
         stages.add(stage);
-        onEnd(stage, this::giveUp);
+        knownDependents.incrementAndGet();
+        stage.onEnd(() -> {
+            if (hasLost(stage)) root.isGivenUp();
+        });
         return stage;
     }
 
     @Override
-    public <U> CompletableFuture<U> thenApply(Function<? super T, ? extends U> step) {
-        return super.<U>thenApply(step).copy();
+    public CompletableFuture<T> orTimeout(long time, TimeUnit unit) {
+        return endBy(new CompletableFuture<T>().orTimeout(time, unit));
     }
 
     @Override
-    public <U> CompletableFuture<U> thenApplyAsync(Function<? super T, ? extends U> step) {
-        return super.<U>thenApplyAsync(step).copy();
+    public CompletableFuture<T> completeOnTimeout(T value, long time, TimeUnit unit) {
+        return endBy(new CompletableFuture<T>().completeOnTimeout(value, time, unit));
     }
 
-    @Override
-    public <U> CompletableFuture<U> thenApplyAsync(Function<? super T, ? extends U> step, Executor executor) {
-        return super.<U>thenApplyAsync(step, executor).copy();
-    }
-
-    @Override
-    public CompletableFuture<Void> thenAccept(Consumer<? super T> step) {
-        return super.thenAccept(step).copy();
-    }
-
-    @Override
-    public CompletableFuture<Void> thenAcceptAsync(Consumer<? super T> step) {
-        return super.thenAcceptAsync(step).copy();
-    }
-
-    @Override
-    public CompletableFuture<Void> thenAcceptAsync(Consumer<? super T> step, Executor executor) {
-        return super.thenAcceptAsync(step, executor).copy();
-    }
-
-    @Override
-    public <U> CompletableFuture<U> thenCompose(Function<? super T, ? extends CompletionStage<U>> step) {
-        return super.<U>thenCompose(step).copy();
-    }
-
-    @Override
-    public <U> CompletableFuture<U> thenComposeAsync(Function<? super T, ? extends CompletionStage<U>> step) {
-        return super.<U>thenComposeAsync(step).copy();
-    }
-
-    @Override
-    public <U> CompletableFuture<U> thenComposeAsync(
-            Function<? super T, ? extends CompletionStage<U>> step, Executor executor) {
-        return super.<U>thenComposeAsync(step, executor).copy();
-    }
-
-    @Override
-    public <U> CompletableFuture<U> handle(BiFunction<? super T, Throwable, ? extends U> step) {
-        return super.<U>handle(step).copy();
-    }
-
-    @Override
-    public <U> CompletableFuture<U> handleAsync(BiFunction<? super T, Throwable, ? extends U> step) {
-        return super.<U>handleAsync(step).copy();
-    }
-
-    @Override
-    public <U> CompletableFuture<U> handleAsync(BiFunction<? super T, Throwable, ? extends U> step, Executor executor) {
-        return super.<U>handleAsync(step, executor).copy();
-    }
-
-    @Override
-    public CompletableFuture<T> whenComplete(BiConsumer<? super T, ? super Throwable> step) {
-        return super.whenComplete(step).copy();
-    }
-
-    @Override
-    public CompletableFuture<T> whenCompleteAsync(BiConsumer<? super T, ? super Throwable> step) {
-        return super.whenCompleteAsync(step).copy();
-    }
-
-    @Override
-    public CompletableFuture<T> whenCompleteAsync(BiConsumer<? super T, ? super Throwable> step, Executor executor) {
-        return super.whenCompleteAsync(step, executor).copy();
+    /** The inherited timers are stages, which would keep the wait alive. */
+    private CompletableFuture<T> endBy(CompletableFuture<T> timer) {
+        onEnd(() -> timer.complete(null));
+        timer.handle((value, error) -> error == null ? complete(value) : completeExceptionally(error));
+        return this;
     }
 }

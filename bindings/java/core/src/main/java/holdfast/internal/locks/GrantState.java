@@ -215,10 +215,14 @@ public final class GrantState implements AutoCloseable {
         if (outcome.is("HF_LOST") && !isGuarded) outcome.requireOk("");
     }
 
-    /** Releases a grant that the application has never got. */
-    void discard() {
+    boolean isClosed() {
+        return isClosed.get();
+    }
+
+    /** Releases a grant that the application has never got, or has dropped. */
+    CompletableFuture<Reply> discard() {
         hasNoPlainWrites = true;
-        endAsync(null);
+        return endAsync(null);
     }
 
     Reply makeFirm() {

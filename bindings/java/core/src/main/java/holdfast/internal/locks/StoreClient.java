@@ -6,6 +6,7 @@ import holdfast.HoldfastException;
 import holdfast.internal.agent.Agents;
 import holdfast.internal.agent.Reply;
 import holdfast.internal.base.Interrupts;
+import holdfast.internal.base.Moment;
 import holdfast.internal.base.Note;
 import holdfast.internal.base.WaitFuture;
 import holdfast.internal.counts.GrantWatch;
@@ -135,11 +136,19 @@ public final class StoreClient {
     /** Returns the future of a grant in the form that the application gets. No thread has taken that grant. */
     public <T> CompletableFuture<T> acquireAsync(
             String op, Collection<String> names, Map<String, Object> options, Function<GrantState, T> face) {
-        WaitFuture<T> future = new WaitFuture<>();
+        GrantFuture<T> future = new GrantFuture<>();
+        Moment called = Moment.now();
+        Consumer<GrantState> offer = grant -> future.offer(grant, face.apply(grant));
         begin(op, names, options, future, grant -> {
-            if (!future.offer(face.apply(grant))) grant.discard();
+            if (!future.isDeserted()) offer.accept(grant);
+            else if (future.giveBack(grant)) begin(op, grant.names, waitLeft(options, called), future, offer);
         });
         return future;
+    }
+
+    private static Map<String, Object> waitLeft(Map<String, Object> options, Moment called) {
+        options.computeIfPresent("wait", (_, wait) -> Math.max((Long) wait - called.elapsed(), 0));
+        return options;
     }
 
     /** Begins a wait that the future's end withdraws, and whose failure goes to that future. */
