@@ -17,8 +17,14 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
  * The advice of a method with {@link Locked} whose work ends after its return.
  *
  * @param cache null unless the method changes a cache
+ * @param hasTransaction whether Spring's advice begins a transaction for the method if its caller has none
  */
-record AsyncAdvice(Settings settings, CacheAdvice cache, Translation translation, Supplier<AsyncCall.Terms> terms)
+record AsyncAdvice(
+        Settings settings,
+        CacheAdvice cache,
+        boolean hasTransaction,
+        Translation translation,
+        Supplier<AsyncCall.Terms> terms)
         implements MethodInterceptor {
     /** The key is evaluated at once, since a tenant may be bound to the caller's thread. */
     @Override

@@ -59,7 +59,7 @@ final class AsyncCall {
     }
 
     void withdraw() {
-        grant.cancel(false);
+        if (!grant.isDone()) grant.cancel(false);
     }
 
     /** Calls the method after the wait. Returns null if the call is skipped, or has been ended. */

@@ -125,18 +125,23 @@ final class LockPostProcessor implements SmartInstantiationAwareBeanPostProcesso
                 ? CacheAdvice.findEvicting(proxy, method, type, beans)
                 : CacheAdvice.findBefore(next, proxy, method, type, beans);
         if (cache != null) exclude(proxy, cache.advisor(), method, type);
-        Advisor advisor = new MethodAdvisor(method, type, newAdvice(settings, cache, type, transaction));
+        MethodInterceptor advice = settings.completion.isAsync()
+                ? newAsyncAdvice(settings, cache, found != null && found.needsTransaction())
+                : newAdvice(settings, cache, type, transaction);
+        Advisor advisor = new MethodAdvisor(method, type, advice);
         checkAtEndOfStart(settings.prefixes);
         proxy.addAdvisor(proxy.indexOf(next), advisor);
         if (transaction != null) adviseTransaction(proxy, transaction, method, type);
         return advisor;
     }
 
+    private MethodInterceptor newAsyncAdvice(Settings settings, CacheAdvice cache, boolean hasTransaction) {
+        Supplier<AsyncCall.Terms> terms = fromRunners(settings, all -> all.termsOf(settings));
+        return new AsyncAdvice(settings, cache, hasTransaction, translation, terms);
+    }
+
     private MethodInterceptor newAdvice(
             Settings settings, CacheAdvice cache, Class<?> type, TransactionAdvice transaction) {
-        if (settings.completion.isAsync()) {
-            return new AsyncAdvice(settings, cache, translation, fromRunners(settings, all -> all.termsOf(settings)));
-        }
         Supplier<Runner> runner = fromRunners(settings, all -> all.of(settings, type, transaction));
         Supplier<Standbys> standbys = SingletonSupplier.of(() -> beans.getBean(Standbys.class));
         return new LockAdvice(settings, cache, translation, runner, standbys, () -> observer);

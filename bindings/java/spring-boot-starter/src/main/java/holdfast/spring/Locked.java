@@ -55,8 +55,9 @@ import java.lang.annotation.Target;
  * transactions that begin there before it returns are guarded. The lock lasts until the result completes or fails.
  *
  * <ul>
- *   <li>A reactive type locks for each subscription, and needs Reactor. A cancellation ends the lock at once, even
- *       if code that ignores it, or a commit, is still running.
+ *   <li>A reactive type locks for each subscription, and needs Reactor. A cancellation ends the lock as soon as
+ *       the method's own transaction has ended. Holdfast cannot see work that ignores the cancellation, such as that of
+ *       {@code Mono.fromFuture}, or the commit of another bean's transaction. For that work, return a future.
  *   <li>Cancelling a future withdraws the wait. It cannot stop work that has begun, which therefore keeps its lock.
  *   <li>With {@code @Async}, the executor's thread waits for the lock, calls the method, and waits for its future.
  *   <li>A writable transaction of the method, or of its caller, can have no guard. It is refused unless the method has
