@@ -87,11 +87,9 @@ final class AsyncCall {
         grants.forEach(client.holds()::bind);
         LockContext context = new LockContext(List.of(), null, null, () -> GrantState.lossOf(grants));
         if (!settings.isLockOnly()) context.onBegin(() -> terms.locks.afterBegin(grants));
-        context.enter();
         try {
-            return method.get();
+            return context.around(method::get);
         } finally {
-            context.leave();
             isAccepted = context.hasCommitted() && !context.hasShownLoss() && terms.locks.haveGuardsAccepted(grants);
         }
     }

@@ -64,14 +64,9 @@ final class Call {
     /** Runs the method, with the advice that lies inside the lock. It may be repeated. */
     Object runMethod(LockContext context) throws Exception {
         beforeMethod.run();
-        context.enter();
-        try {
-            Object result = proceed();
-            if (RollbackWatch.isRequestedIn(invocation)) throw new RollbackWatch.Requested(result);
-            return result;
-        } finally {
-            context.leave();
-        }
+        Object result = context.around(this::proceed);
+        if (RollbackWatch.isRequestedIn(invocation)) throw new RollbackWatch.Requested(result);
+        return result;
     }
 
     /** Runs the method in the current context, whose call has all its locks. */

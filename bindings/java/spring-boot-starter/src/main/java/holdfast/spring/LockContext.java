@@ -9,9 +9,10 @@ import java.util.function.Supplier;
 
 /** What a method with {@link Locked} or {@link Once} can learn about its own call. It is valid until that returns. */
 public final class LockContext {
-    private static final ThreadLocal<LockContext> CURRENT = new ThreadLocal<>();
+    private static final ScopedValue<LockContext> CURRENT = ScopedValue.newInstance();
 
-    private final LockContext outer = CURRENT.get();
+    private final Thread thread = Thread.currentThread();
+    private final LockContext outer = innermost();
     private final List<String> names;
     private final Object manager;
     private final String period;
@@ -37,7 +38,7 @@ public final class LockContext {
      * @throws IllegalStateException if no annotation is in effect, as after a call from the same bean
      */
     public static LockContext current() {
-        LockContext context = CURRENT.get();
+        LockContext context = innermost();
         if (context != null) return context;
         throw new IllegalStateException("no @Locked or @Once is in effect on this thread; call the annotated method "
                 + "from another bean, since a call from its own bean does not pass Spring's proxy");
@@ -71,7 +72,7 @@ public final class LockContext {
     /** Tells whether running methods hold all these names. With a manager, they must have guarded them under it. */
     static boolean holds(List<String> names, Object manager) {
         List<String> missing = new ArrayList<>(names);
-        for (LockContext context = CURRENT.get(); context != null; context = context.outer) {
+        for (LockContext context = innermost(); context != null; context = context.outer) {
             if (manager == null || manager == context.manager) missing.removeAll(context.names);
         }
         return missing.isEmpty();
@@ -105,15 +106,15 @@ public final class LockContext {
     }
 
     private static void forEachRunning(Consumer<LockContext> action) {
-        for (LockContext context = CURRENT.get(); context != null; context = context.outer) action.accept(context);
+        for (LockContext context = innermost(); context != null; context = context.outer) action.accept(context);
     }
 
-    void enter() {
-        CURRENT.set(this);
+    /** A subtask inherits the value, but holds none of the locks. */
+    private static LockContext innermost() {
+        return CURRENT.isBound() && CURRENT.get().thread == Thread.currentThread() ? CURRENT.get() : null;
     }
 
-    void leave() {
-        if (outer == null) CURRENT.remove();
-        else CURRENT.set(outer);
+    <E extends Throwable> Object around(ScopedValue.CallableOp<Object, E> method) throws E {
+        return ScopedValue.where(CURRENT, this).call(method);
     }
 }

@@ -34,7 +34,7 @@ import javax.sql.DataSource;
 public final class LockIn {
     private static final int NAMES_IN_MESSAGE = 5;
     private static final long WAIT_MAX = Integer.MAX_VALUE;
-    private static final ThreadLocal<Boolean> IS_IN_WORK = ThreadLocal.withInitial(() -> false);
+    private static final ScopedValue<Thread> WORKER = ScopedValue.newInstance();
 
     /** Sorted, and without duplicates. */
     public final List<String> digests;
@@ -105,7 +105,7 @@ public final class LockIn {
 
     /** Tells whether the thread runs work under such a lock, in a transaction whose end Holdfast cannot see. */
     public static boolean isInWork() {
-        return IS_IN_WORK.get();
+        return WORKER.isBound() && WORKER.get() == Thread.currentThread();
     }
 
     /** Returns the milliseconds that are left of the wait. */
@@ -167,12 +167,10 @@ public final class LockIn {
                 : wait -> lockOnPostgresql(database, tag, wait, true);
         join(database, null, request);
         Sweep.sometimesThrough(pool, database, names.size());
-        boolean wasInWork = isInWork();
         try {
             Framework.CURRENT.reload(refresh).afterLock();
             if (work == null) return null;
-            IS_IN_WORK.set(true);
-            T result = work.run();
+            T result = ScopedValue.where(WORKER, Thread.currentThread()).call(work::run);
             requireOpen(database);
             if (database.isMysql) permission.prove(true);
             else proveOnPostgresql(database, tag);
@@ -180,8 +178,6 @@ public final class LockIn {
         } catch (Throwable error) {
             permission.revoke(error);
             throw error;
-        } finally {
-            IS_IN_WORK.set(wasInWork);
         }
     }
 

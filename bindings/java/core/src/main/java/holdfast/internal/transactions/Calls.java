@@ -10,13 +10,16 @@ import holdfast.internal.jdbc.Framework;
 import holdfast.internal.locks.StoreClient;
 import holdfast.internal.values.Cancellation;
 import holdfast.internal.values.Encoding;
+import java.util.concurrent.Callable;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Supplier;
 import javax.sql.DataSource;
 
 /** The inside of {@code Transactions}: it repeats the attempts of a call. The store is null if no call needs one. */
 public record Calls(StoreClient store, DataSource dataSource) {
-    private static final ThreadLocal<Boolean> IS_RUNNING = new ThreadLocal<>();
+    /** The thread of the running call, or null. A subtask inherits the value, but not the transaction. */
+    private static final ScopedValue<Thread> CALLER = ScopedValue.newInstance();
+
     private static final long PAUSE_STEP = 20;
     private static final long PAUSE_MAX = 1000;
 
@@ -25,12 +28,7 @@ public record Calls(StoreClient store, DataSource dataSource) {
             Supplier<Attempt.Begin> start, Terms terms, Encoding<T> codec, Work.With<OwnedTransaction, T, E> work)
             throws E {
         Attempt.Begin begin = checkAndStart(start, terms);
-        IS_RUNNING.set(true);
-        try {
-            return retry(terms, codec, begin, work);
-        } finally {
-            IS_RUNNING.remove();
-        }
+        return ScopedValue.where(CALLER, Thread.currentThread()).call(() -> retry(terms, codec, begin, work));
     }
 
     private Attempt.Begin checkAndStart(Supplier<Attempt.Begin> start, Terms terms) {
@@ -73,15 +71,13 @@ public record Calls(StoreClient store, DataSource dataSource) {
         }
     }
 
-    /** Lets the thread make calls while its own call's transaction is suspended. Returns the action that ends this. */
-    public static Runnable suspend() {
-        if (IS_RUNNING.get() == null) return () -> {};
-        IS_RUNNING.remove();
-        return () -> IS_RUNNING.set(true);
+    /** Runs work that may make calls, because the transaction of the thread's own call is suspended. */
+    public static Object whileSuspended(Callable<?> work) throws Exception {
+        return ScopedValue.where(CALLER, null).call(work::call);
     }
 
     public static void requireNoTransaction(String what) {
-        if (IS_RUNNING.get() != null || OnceIn.isRunning()) {
+        if ((CALLER.isBound() && CALLER.get() == Thread.currentThread()) || OnceIn.isRunning()) {
             throw HoldfastException.of(
                     "HF_ETRANSACTION",
                     what + " cannot run inside the work of another transaction; "

@@ -238,11 +238,9 @@ public final class SpringLocks implements LockHooks {
     public static Object whileSuspended(Callable<?> work) throws Exception {
         boolean hasOtherManager = SpringThread.hasTransaction();
         TransactionSynchronizationManager.setActualTransactionActive(false);
-        Runnable resumeCall = Calls.suspend();
         try {
-            return work.call();
+            return Calls.whileSuspended(work);
         } finally {
-            resumeCall.run();
             TransactionSynchronizationManager.setActualTransactionActive(hasOtherManager);
         }
     }
