@@ -54,15 +54,8 @@ class StartTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"holdfast.strict=true", "holdfast.strict=false", "holdfast.guards.prune-interval=0"})
-    void aRemovedPropertyMustBeDeleted(String property) {
-        APPLICATION.withPropertyValues(property)
-                .run(context -> assertThat(context).getFailure().hasStackTraceContaining("is unknown; delete it"));
-    }
-
-    @ParameterizedTest
-    @ValueSource(strings = {"holdfast.ulr", "holdfast.guards.instal"})
-    void aMisspeltPropertyIsRefused(String name) {
+    @ValueSource(strings = {"holdfast.ulr", "holdfast.guards.instal", "holdfast.strict", "holdfast.check-versions"})
+    void anUnknownPropertyIsRefused(String name) {
         APPLICATION.withPropertyValues(name + "=true")
                 .run(context -> assertThat(context).getFailure().hasStackTraceContaining(name));
     }

@@ -509,13 +509,6 @@ class EntitiesTest extends Scenes {
         });
     }
 
-    @ParameterizedTest
-    @ValueSource(strings = {"", "spring.jpa.properties."})
-    void theRemovedSettingStopsTheStart(String prefix) {
-        assertThatThrownBy(() -> new Ledger(List.of(), prefix + "holdfast.check-versions=true").close())
-                .hasStackTraceContaining("holdfast.check-versions");
-    }
-
     @Test
     void fiftyLocksCostAFewStatementsEach() {
         List<Long> ids = new ArrayList<>();

@@ -16,7 +16,7 @@ import java.util.concurrent.CompletableFuture;
  * somebody has removed the lock by force. A lost grant never becomes held again.
  */
 public final class Grant implements AutoCloseable {
-    private final GrantState state;
+    final GrantState state;
 
     /** Unlike with {@link #of}, the state does not keep this object reachable. */
     Grant(GrantState state) {

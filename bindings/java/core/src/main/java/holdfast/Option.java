@@ -25,9 +25,9 @@ import javax.sql.DataSource;
  */
 public final class Option {
 
-    private final Map.Entry<String, Object> member;
+    final Map.Entry<String, Object> member;
 
-    private Option(String name, Object value) {
+    Option(String name, Object value) {
         member = Map.entry(
                 name, value instanceof Duration time ? Options.millis(time) : Objects.requireNonNull(value, name));
     }

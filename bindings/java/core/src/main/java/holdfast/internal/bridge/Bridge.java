@@ -9,55 +9,56 @@ import holdfast.internal.locks.GrantState;
 import holdfast.internal.locks.StoreClient;
 import holdfast.internal.values.Encoding;
 import holdfast.internal.values.Options;
-import java.lang.reflect.AccessibleObject;
-import java.lang.reflect.Constructor;
-import java.lang.reflect.Field;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.BiFunction;
+import java.util.function.Function;
 
-/**
- * Lets Holdfast's other modules get from the public classes to their insides. It reads their private fields, because a
- * public method would become a part of the API.
- */
+/** Lets Holdfast's other modules get from the public classes to their insides, with no public method in the API. */
 public final class Bridge {
-    private static final Field CLIENT;
-    private static final Field STATE;
-    private static final Field ENCODING;
-    private static final Field MEMBER;
-    private static final Constructor<Option> OPTION;
+    private static Doors doors;
+
+    /** What only the package {@code holdfast} can do. */
+    public record Doors(
+            Function<Store, StoreClient> client,
+            Function<Grant, GrantState> state,
+            Function<Codec<?>, Encoding<?>> encoding,
+            Function<Option, Map.Entry<String, Object>> member,
+            BiFunction<String, Object, Option> option) {}
 
     static {
         try {
-            CLIENT = Store.class.getDeclaredField("client");
-            STATE = Grant.class.getDeclaredField("state");
-            ENCODING = Codec.class.getDeclaredField("encoding");
-            MEMBER = Option.class.getDeclaredField("member");
-            OPTION = Option.class.getDeclaredConstructor(String.class, Object.class);
-            AccessibleObject.setAccessible(new AccessibleObject[] {CLIENT, STATE, ENCODING, MEMBER, OPTION}, true);
-        } catch (ReflectiveOperationException e) {
+            Class.forName("holdfast.Insides");
+        } catch (ClassNotFoundException e) {
             throw new LinkageError("Holdfast's jar is damaged", e);
         }
     }
 
     private Bridge() {}
 
+    /** The initializer of {@code Insides} calls it. */
+    public static void open(Doors all) {
+        doors = all;
+    }
+
     public static StoreClient clientOf(Store store) {
-        return StoreClient.orStandIn(read(CLIENT, store));
+        return StoreClient.orStandIn(doors.client.apply(store));
     }
 
     /** Returns null for a test's mock. */
     public static GrantState stateOf(Grant grant) {
-        return read(STATE, grant);
+        return doors.state.apply(grant);
     }
 
+    @SuppressWarnings("unchecked")
     public static <T> Encoding<T> encodingOf(Codec<T> codec) {
-        return read(ENCODING, codec);
+        return (Encoding<T>) doors.encoding.apply(codec);
     }
 
     public static Map<String, Object> membersOf(Option... options) {
         Map<String, Object> members = new HashMap<>();
-        for (Option each : options) Options.add(members, read(MEMBER, each));
+        for (Option each : options) Options.add(members, doors.member.apply(each));
         return members;
     }
 
@@ -68,19 +69,6 @@ public final class Bridge {
 
     /** Returns an option for one of the members of {@link Options}. */
     public static Option option(String name, Object value) {
-        try {
-            return OPTION.newInstance(name, value);
-        } catch (ReflectiveOperationException e) {
-            throw new AssertionError(e);
-        }
-    }
-
-    @SuppressWarnings("unchecked")
-    private static <T> T read(Field field, Object owner) {
-        try {
-            return (T) field.get(owner);
-        } catch (IllegalAccessException e) {
-            throw new AssertionError(e);
-        }
+        return doors.option.apply(name, value);
     }
 }

@@ -18,7 +18,6 @@ import org.hibernate.service.spi.SessionFactoryServiceRegistry;
 
 /** Prepares a persistence unit, so that its sessions note how they have loaded their entities and collections. */
 public final class HibernateStart {
-    private static final String REMOVED = "holdfast.check-versions";
     private static final Set<EventEngine> PREPARED =
             Collections.synchronizedSet(Collections.newSetFromMap(new WeakHashMap<>()));
 
@@ -30,10 +29,6 @@ public final class HibernateStart {
     }
 
     private static void prepare(SessionFactoryImplementor factory) {
-        if (factory.getProperties().containsKey(REMOVED)) {
-            String text = "delete the property " + REMOVED + " of JPA, because each lock now checks versions";
-            throw HoldfastException.of("HF_EINVALID", text);
-        }
         if (!PREPARED.add(factory.getEventEngine())) return;
         EventListenerRegistry listeners = factory.getEventEngine().getListenerRegistry();
         listeners.appendListeners(EventType.PRE_LOAD, event -> HibernateInternals.watch(event.getSession()));
@@ -54,10 +49,6 @@ public final class HibernateStart {
         public void integrate(Metadata metadata, BootstrapContext context, SessionFactoryImplementor factory) {
             if (Libraries.HAS_RECENT_HIBERNATE) prepare(factory);
         }
-
-        /** Hibernate 5 would not start without this form. */
-        public void integrate(
-                Metadata metadata, SessionFactoryImplementor factory, SessionFactoryServiceRegistry all) {}
 
         @Override
         public void disintegrate(SessionFactoryImplementor factory, SessionFactoryServiceRegistry all) {}
