@@ -4,7 +4,9 @@ package holdfast
 
 import (
 	"bytes"
-	"encoding/json"
+	jsonv1 "encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"reflect"
@@ -22,6 +24,9 @@ var (
 	// typedObject matches, in compact JSON, an object that Python or Node turns into a value under the typed tag.
 	typedObject = regexp.MustCompile(`\{"holdfast:(uuid|decimal|datetime|date|time)":`)
 )
+
+// storedForm has the rules of encoding/json, without the escapes for HTML, which no other language writes.
+var storedForm = json.JoinOptions(jsonv1.DefaultOptionsV1(), jsontext.EscapeForHTML(false))
 
 // encodeJSON returns the tag and the JSON of a value, if that JSON passes the check.
 func encodeJSON[R any](value R, check func(R, []byte) error) ([]byte, error) {
@@ -59,45 +64,33 @@ func checkReplay[R any](value R, text []byte) error {
 }
 
 // unmarshal is json.Unmarshal, but it fails where that would round an integer or replace a character.
-func unmarshal[R any](text []byte) (value R, err error) {
-	if err := checkUTF8(text); err != nil {
-		return value, err
-	}
-	if err := json.Unmarshal(text, &value); err != nil {
-		return value, err
-	}
-	kept, err := marshal(&value)
-	if err != nil {
-		return value, err
-	}
-	return value, checkKept(text, kept)
+func unmarshal[R any](text []byte) (R, error) {
+	value, _, err := readKept[R](text, storedForm)
+	return value, err
 }
 
 // decodeJSON is json.Unmarshal, but it fails where that would drop or merge members, resize an array, round a number,
 // replace a character, or turn null into a zero value anywhere but in a field of a struct.
-func decodeJSON[R any](text []byte) (value R, err error) {
+func decodeJSON[R any](text []byte) (R, error) {
+	value, kept, err := readKept[R](text, storedForm, json.RejectUnknownMembers(true))
+	if err != nil || bytes.Equal(text, kept) {
+		return value, err
+	}
+	return value, checkFit[R](text)
+}
+
+// readKept returns the value of a text, and the JSON of that value.
+func readKept[R any](text []byte, options ...json.Options) (value R, kept []byte, err error) {
 	if err := checkUTF8(text); err != nil {
-		return value, err
+		return value, nil, err
 	}
-	if !json.Valid(text) {
-		return value, fmt.Errorf("%.40q is not JSON", text)
+	if err := json.Unmarshal(text, &value, options...); err != nil {
+		return value, nil, err
 	}
-	decoder := json.NewDecoder(bytes.NewReader(text))
-	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(&value); err != nil {
-		return value, err
+	if kept, err = marshal(&value); err != nil || bytes.Equal(text, kept) {
+		return value, kept, err
 	}
-	kept, err := marshal(&value)
-	if err != nil {
-		return value, err
-	}
-	if bytes.Equal(text, kept) {
-		return value, nil
-	}
-	if err := checkKept(text, kept); err != nil {
-		return value, err
-	}
-	return value, checkFit(bytes.TrimSpace(text), reflect.TypeFor[R]())
+	return value, kept, checkKept(text, kept)
 }
 
 // checkKept compares stored JSON with the JSON of the value that it was decoded into.
@@ -116,28 +109,17 @@ func checkKept(stored, kept []byte) error {
 	return nil
 }
 
-// marshal is json.Marshal without the escapes for HTML, which no other language writes.
-func marshal(value any) ([]byte, error) {
-	var text bytes.Buffer
-	encoder := json.NewEncoder(&text)
-	encoder.SetEscapeHTML(false)
-	err := encoder.Encode(value)
-	return bytes.TrimSuffix(text.Bytes(), []byte("\n")), err
-}
+func marshal(value any) ([]byte, error) { return json.Marshal(value, storedForm) }
 
 // bigIntegers returns those integers of valid JSON that a float64 may round.
 func bigIntegers(text []byte) (found []string) {
-	decoder := json.NewDecoder(bytes.NewReader(text))
-	decoder.UseNumber()
-	for {
-		token, err := decoder.Token()
-		if err != nil {
-			return found
-		}
-		if number, ok := token.(json.Number); ok && isBigInteger(string(number)) {
-			found = append(found, string(number))
+	decoder := jsontext.NewDecoder(bytes.NewReader(text), storedForm)
+	for token, err := decoder.ReadToken(); err == nil; token, err = decoder.ReadToken() {
+		if token.Kind() == jsontext.KindNumber && isBigInteger(token.String()) {
+			found = append(found, token.String())
 		}
 	}
+	return found
 }
 
 func isBigInteger(number string) bool {

@@ -248,6 +248,7 @@ func TestStoredJSONThatFitsIsRead(t *testing.T) {
 	type options struct {
 		Count int     `json:"n,omitempty"`
 		Rate  float32 `json:",string"`
+		IsOn  bool    `json:",string"`
 	}
 	for name, err := range map[string]error{
 		"null or missing members": readJSON[options](`{"n": null}`),
@@ -260,6 +261,10 @@ func TestStoredJSONThatFitsIsRead(t *testing.T) {
 		"any":                     readJSON[any](`{"a": [0.10000000000000001, 5.684341886080802e-14, true, "", null]}`),
 		"integer keys":            readJSON[map[int]string](`{"10": "a", "-1": "b", "0": "c"}`),
 		"a time":                  readJSON[[]time.Time](`["2026-03-29T01:15:10.250+00:00"]`),
+		"repeats in raw JSON":     readJSON[struct{ Raw json.RawMessage }](`{"raw": {"a": 1, "a": 2}}`),
+		"a quoted bool":           readJSON[options](`{"isOn": "true"}`),
+		"a duration":              readJSON[[]time.Duration](`[ 5 ]`),
+		"a field after a map":     readJSON[struct{ A, B map[string]int }](`{"a": {"x": 1}, "b": null}`),
 		"bytes":                   readJSON[[][]byte](`[ "/w==" ]`),
 		"Go's own floats":         replay([]float32{0.1, 123456792, math.MaxFloat32, math.SmallestNonzeroFloat32}),
 	} {
