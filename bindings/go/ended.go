@@ -19,12 +19,12 @@ const shortestSilence = time.Second
 
 const endedNote = "take-over may have ended this transaction because it was silent: see docs/operation/take-over.md"
 
-// lostConnection matches the servers' codes, and the words of PgBouncer, go-sql-driver/mysql and pgx.
-var lostConnection = regexp.MustCompile(`^(57P01|0800[0367]|Error (1927|2006|2013))\b|^08P01.*server conn crashed|` +
-	`(^|: )(invalid connection|conn closed)$`)
+// lostConnection matches the words of PgBouncer, go-sql-driver/mysql and pgx.
+var lostConnection = regexp.MustCompile(`^08P01.*server conn crashed|(^|: )(invalid connection|conn closed)$`)
 
 func isLostConnection(err error) bool {
-	return lostConnection.MatchString(codeAndText(err)) || errors.Is(err, driver.ErrBadConn) ||
+	text := codeAndText(err)
+	return codesLostConnection.has(text) || lostConnection.MatchString(text) || errors.Is(err, driver.ErrBadConn) ||
 		errors.Is(err, io.ErrUnexpectedEOF) || errors.As(err, new(*net.OpError))
 }
 

@@ -35,8 +35,6 @@ func withoutNotice(file string) string {
 
 var createdName = regexp.MustCompile(`IF NOT EXISTS (holdfast_\w+)`)
 
-var mayNotCreate = regexp.MustCompile(`^(42501|25006|Error (1044|1142|1290|1792))\b`)
-
 // InstallGuards creates or upgrades the tables and routines that [Transact], [LockIn], [OnceIn] and [Grant.Guard] need.
 // It is safe at each start. Unless the schema is current, the account needs the right to create tables and routines.
 //
@@ -50,10 +48,10 @@ func InstallGuards[T any](ctx context.Context, db Database[T]) error {
 	switch {
 	case err == nil || errors.Is(err, ErrUnsupported):
 		return err
-	case needsRepair.MatchString(refusalCode(err)):
+	case codesNeedsRepair.has(refusalCode(err)):
 		return fail("HF_ETRANSACTION", "%w", err)
-	case mayNotCreate.MatchString(codeOrText(err)):
-		return fail("HF_ETRANSACTION", "cannot install the guards: %w%s", err, adviceToInstall(db.Dialect))
+	case codesMayNotInstall.has(codeAndText(err)):
+		return fail("HF_ETRANSACTION", "cannot install the guards: %w; %s", err, adviceToInstall(db.Dialect))
 	}
 	return fmt.Errorf("holdfast: cannot install the guards for %s: %w", db.Dialect, err)
 }

@@ -138,15 +138,15 @@ func TestMetricsOfALazyStoreInAnOutage(t *testing.T) {
 	expectFigures(t, s.Metrics(), figures{"acquires_total acquired": 1, "agent_restarts_total": 0})
 }
 
-func TestMetricsHaveEachFamilyOfTheLibrary(t *testing.T) {
-	source, text := string(readFromCheckout(t, "src/api/metrics.c")), Metrics().String()
-	families := regexp.MustCompile(`put_\w+\(&?out, "(\w+)",[^;]*"([A-Z][^"]+\.)"\);`).FindAllStringSubmatch(source, -1)
-	if len(families) < 15 {
-		t.Fatalf("found only %q", families)
+func TestMetricsHaveEachFamilyOfTheManual(t *testing.T) {
+	manual, text := string(readFromCheckout(t, "docs/reference/metrics.md")), Metrics().String()
+	names := regexp.MustCompile("`(client_\\w+)`").FindAllStringSubmatch(manual, -1)
+	if len(names) < len(families) {
+		t.Fatalf("found only %q", names)
 	}
-	for _, family := range families {
-		if !strings.Contains(text, fmt.Sprintf("# HELP %s%s %s\n", metricPrefix, family[1], family[2])) {
-			t.Errorf("%s is missing, or has another help text", family[1])
+	for _, name := range names {
+		if !regexp.MustCompile(`\nholdfast_` + name[1] + `(_sum)?[ {]`).MatchString(text) {
+			t.Errorf("%s is missing", name[1])
 		}
 	}
 }

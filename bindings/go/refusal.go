@@ -10,11 +10,23 @@ import (
 	"strings"
 )
 
-var conflict = regexp.MustCompile(`^(40001|40P01|LK008|Error (1213|1020|31008)\b)`)
+// A codeSet has codes in the form of src/transaction/errors.toml.
+type codeSet []string
 
-var needsRepair = regexp.MustCompile(`^LK01[457]`)
+// has takes a code of serverCodes, or a text that begins with one.
+func (set codeSet) has(text string) bool {
+	code := refusalInCode.ReplaceAllString(leadingCode.FindString(text), "LK$1")
+	return slices.Contains(set, strings.TrimPrefix(code, "Error "))
+}
 
-var missingOrDenied = regexp.MustCompile(`^Error (1044|1046|1109|1142|1146|1305|1370)\b`)
+// A refusal gives its status to each error whose codeAndText has one of the codes, if there are any, and the pattern.
+type refusal struct {
+	codes          codeSet
+	pattern        *regexp.Regexp
+	status, advice string
+}
+
+var leadingCode = regexp.MustCompile(`^(Error \d+|[0-9A-Z]{5})\b`)
 
 var refusalInCode = regexp.MustCompile(`^(?:LK|Error 31)(0\d\d)$`)
 
@@ -23,47 +35,11 @@ var refusalInText = regexp.MustCompile(`holdfast LK(\d+)`)
 // rolledBack matches what pgx and lib/pq say of the commit of a transaction that has failed.
 var rolledBack = regexp.MustCompile(`commit unexpectedly resulted in rollback|operation in a failed transaction`)
 
-const repeatHint = "; roll back and repeat the transaction"
-
-const lockFirstHint = ". If it has read before this lock, take all locks in the outer call, give that call Retries, " +
-	"or run the transaction at READ COMMITTED"
-
-const nameInUse = "; another transaction uses this name, and is slow or frozen"
-
-const takeOverHint = "; if that transaction is stuck, end it by hand, or let holdfast_take_over() end the silent " +
-	"holders of transaction locks: see docs/operation/take-over.md"
-
-// refusals gives the code for an error of one of Holdfast's own statements. The first pattern that matches counts.
-// It is matched against codeAndText. Servers translate their messages, so the only words in a pattern are Holdfast's
-// own, names, and keywords of SQL.
-var refusals = []struct {
-	pattern      *regexp.Regexp
-	code, remedy string
-}{
-	{regexp.MustCompile(`^LK00[125]`), "HF_STALE", ""},
-	{regexp.MustCompile(`^(LK008|Error 1020\b)`), "HF_RETRY", repeatHint + lockFirstHint},
-	{conflict, "HF_RETRY", repeatHint},
-	{regexp.MustCompile(`^(55P03|Error 1205).*take-over`), "HF_BUSY", nameInUse},
-	{regexp.MustCompile(`^(55P03|Error 1205)`), "HF_BUSY", nameInUse + takeOverHint},
-	{regexp.MustCompile(`^LK01[017]`), "HF_ETRANSACTION", ""},
-	{regexp.MustCompile(`^(LK004|LK003.*no open mark|25P0|3B001)|SAVEPOINT holdfast_`), "HF_ETRANSACTION",
-		"; the transaction has ended or failed"},
-	{regexp.MustCompile(`^LK003`), "HF_EINVALID", ""},
-	{regexp.MustCompile(`^(25006|Error 1792)`), "HF_ETRANSACTION",
-		"; guards and marks write, so they need a read-write transaction on the primary"},
-	{regexp.MustCompile(`^(42601|42809|42883.*holdfast_begin\b|Error 1064|Error 1305.*FUNCTION)`), "HF_EINVALID",
-		"; the adapter or dialect, Postgres or MySQL, must be that of the database"},
-	{regexp.MustCompile(`^(42883|42P01)`), "HF_ETRANSACTION", adviceToInstall(PostgresDialect)},
-	{regexp.MustCompile(`^Error (1305|1146)`), "HF_ETRANSACTION", adviceToInstall(MySQLDialect)},
-	{regexp.MustCompile(`^(42501|Error (1370|1142))`), "HF_ETRANSACTION",
-		"; grant this account EXECUTE on the holdfast_ routines, and the rights that docs/operation/schema.md lists"},
-	{regexp.MustCompile(`^Error 1449`), "HF_ETRANSACTION",
-		"; create that account, and grant it rights on this database"},
-}
-
 func adviceToInstall(dialect Dialect) string {
-	return fmt.Sprintf("; the schema's owner must call InstallGuards, or apply the output of "+
-		"'holdfast schema --guards %s', on this database's primary", dialect)
+	if dialect == MySQLDialect {
+		return adviceInstallOnMysql
+	}
+	return adviceInstallOnPostgresql
 }
 
 // translate gives Holdfast's code to an error of one of its own statements. It returns other errors unchanged.
@@ -73,8 +49,8 @@ func translate(err error) error {
 	}
 	text := codeAndText(err)
 	for _, refusal := range refusals {
-		if refusal.pattern.MatchString(text) {
-			return fail(refusal.code, "%w%s", err, refusal.remedy)
+		if (len(refusal.codes) == 0 || refusal.codes.has(text)) && refusal.pattern.MatchString(text) {
+			return fail(refusal.status, "%w%s", err, refusal.advice)
 		}
 	}
 	return err
@@ -87,13 +63,6 @@ func codeAndText(err error) string {
 		code = serverCode(err)
 	}
 	return strings.TrimSpace(code + " " + err.Error())
-}
-
-func codeOrText(err error) string {
-	if code := serverCode(err); code != "" {
-		return code
-	}
-	return err.Error()
 }
 
 // refusalCode returns the code of a refusal of the schema, such as LK001, or "". It reads the text only if the error
@@ -149,11 +118,9 @@ func codeOfLoss(cause error) string {
 }
 
 // isMissingOrDenied reports whether a statement on MySQL could not reach its routine or table.
-func isMissingOrDenied(err error) bool {
-	return err != nil && missingOrDenied.MatchString(codeOrText(err))
-}
+func isMissingOrDenied(err error) bool { return err != nil && codesOutOfReach.has(codeAndText(err)) }
 
-func isConflict(err error) bool { return slices.ContainsFunc(serverCodes(err), conflict.MatchString) }
+func isConflict(err error) bool { return slices.ContainsFunc(serverCodes(err), codesConflict.has) }
 
 func serverCode(err error) string { return firstOrZero(serverCodes(err)) }
 

@@ -81,6 +81,7 @@
         <groupId>com.diffplug.spotless</groupId><artifactId>spotless-maven-plugin</artifactId><version>3.11.0</version>
         <configuration>
           <java>
+            <excludes><exclude>**/ErrorTable.java</exclude><exclude>**/MetricTable.java</exclude></excludes>
             <palantirJavaFormat><version>2.103.0</version></palantirJavaFormat>
           </java>
         </configuration>

@@ -225,8 +225,10 @@ check_tidy() {
     scripts/lint/check-lint "$build" c
 }
 
-# That a folder includes only the layers below it, and that no file holds a path of this machine.
+# That a folder includes only the layers below it, that generated tables are current, and that no file holds a path of
+# this machine.
 check_layers() {
+    scripts/tools/write-tables --check
     scripts/lint/check-checks
     scripts/lint/check-layers
     scripts/lint/check-java-layers

@@ -4,7 +4,9 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
+#include "api/metric_table.h"
 #include "core/values/stats.h"
 
 #define PREFIX "holdfast_client_"
@@ -30,35 +32,43 @@ __attribute__((format(printf, 2, 3))) static void put(output *out, const char *f
     va_end(args);
 }
 
-static void put_family(output *out, const char *name, const char *type, const char *help)
+static void put_family(output *out, const family *f)
 {
-    put(out, "# HELP " PREFIX "%s %s\n# TYPE " PREFIX "%s %s\n", name, help, name, type);
+    put(out, "# HELP " PREFIX "%s %s\n# TYPE " PREFIX "%s %s\n", f->name, f->help, f->name, f->type);
+    if (strstr(f->name, "_seconds") != nullptr)
+        put(out, "# UNIT " PREFIX "%s seconds\n", f->name);
 }
 
-static void put_seconds_family(output *out, const char *name, const char *type, const char *help)
+/* Begins a line of a gauge or a counter. */
+static void put_name(output *out, const family *f)
 {
-    put_family(out, name, type, help);
-    put(out, "# UNIT " PREFIX "%s seconds\n", name);
+    put(out, PREFIX "%s%s", f->name, strcmp(f->type, "counter") == 0 ? "_total" : "");
 }
 
-static void put_gauge(output *out, const char *name, uint64_t value, const char *help)
+static void put_number(output *out, const family *f, uint64_t number)
 {
-    put_family(out, name, "gauge", help);
-    put(out, PREFIX "%s %" PRIu64 "\n", name, value);
+    put_family(out, f);
+    put_name(out, f);
+    put(out, " %" PRIu64 "\n", number);
 }
 
-static void put_counter(output *out, const char *name, uint64_t value, const char *help)
+/* `numbers` has one for each value of the family's label. */
+static void put_labelled(output *out, const family *f, const uint64_t numbers[])
 {
-    put_family(out, name, "counter", help);
-    put(out, PREFIX "%s_total %" PRIu64 "\n", name, value);
+    put_family(out, f);
+    for (size_t i = 0; f->values[i] != nullptr; i++) {
+        put_name(out, f);
+        put(out, "{%s=\"%s\"} %" PRIu64 "\n", f->label, f->values[i], numbers[i]);
+    }
 }
 
-static void put_histogram(output *out, const char *name, const hf_histogram *histogram, const char *help)
+static void put_histogram(output *out, const family *f, const hf_histogram *histogram)
 {
-    size_t   bounded = sizeof histogram->bucket / sizeof histogram->bucket[0] - 1;
-    uint64_t below = 0;
+    const char *name = f->name;
+    size_t      bounded = sizeof histogram->bucket / sizeof histogram->bucket[0] - 1;
+    uint64_t    below = 0;
 
-    put_seconds_family(out, name, "histogram", help);
+    put_family(out, f);
     for (size_t i = 0; i < bounded; i++) {
         below += histogram->bucket[i];
         if (i >= FIRST_BUCKET)
@@ -71,46 +81,41 @@ static void put_histogram(output *out, const char *name, const hf_histogram *his
 
 static void put_gauges(output *out, const hf_snapshot *stats)
 {
-    put_gauge(out, "held", stats->holds, "Grants held now.");
-    put_gauge(out, "waiting", stats->waiting, "Acquires in progress.");
-    put_gauge(out, "unanswered_acquires", stats->unanswered, "Acquires in progress whose last request got no reply.");
-    put_gauge(out, "unconfirmed_acquires", stats->unconfirmed, "Acquires in progress that wait for replicas.");
-    put_gauge(out, "undelivered_releases", stats->undelivered, "Releases that have not reached the store yet.");
-    put_seconds_family(out, "linger_seconds", "gauge", "Time for which a minimum hold still needs this client.");
-    put(out, PREFIX "linger_seconds " SECONDS "\n", FROM_US(stats->lingers_ms * 1000));
+    put_number(out, &HELD, stats->holds);
+    put_number(out, &WAITING, stats->waiting);
+    put_number(out, &UNANSWERED_ACQUIRES, stats->unanswered);
+    put_number(out, &UNCONFIRMED_ACQUIRES, stats->unconfirmed);
+    put_number(out, &UNDELIVERED_RELEASES, stats->undelivered);
+    put_family(out, &LINGER_SECONDS);
+    put_name(out, &LINGER_SECONDS);
+    put(out, " " SECONDS "\n", FROM_US(stats->lingers_ms * 1000));
 }
 
 static void put_counters(output *out, const hf_snapshot *stats)
 {
-    put_family(out, "acquires", "counter", "Finished acquires.");
-    put(out, PREFIX "acquires_total{outcome=\"acquired\"} %" PRIu64 "\n", stats->acquired);
-    put(out, PREFIX "acquires_total{outcome=\"reentered\"} %" PRIu64 "\n", stats->reentered);
-    put(out, PREFIX "acquires_total{outcome=\"busy\"} %" PRIu64 "\n", stats->busy);
-    put(out, PREFIX "acquires_total{outcome=\"cancelled\"} %" PRIu64 "\n", stats->cancelled);
-    put(out, PREFIX "acquires_total{outcome=\"failed\"} %" PRIu64 "\n", stats->failed);
-    put_counter(out, "released", stats->released, "Grants released.");
-    put_counter(out, "lost", stats->lost, "Grants lost before their release.");
-    put_counter(out, "renewed", stats->renewed, "Leases renewed.");
-    put_family(out, "requests", "counter", "Requests to the store. One renewal request covers many leases.");
-    put(out, PREFIX "requests_total{operation=\"attempt\"} %" PRIu64 "\n", stats->attempts);
-    put(out, PREFIX "requests_total{operation=\"release\"} %" PRIu64 "\n", stats->releases);
-    put(out, PREFIX "requests_total{operation=\"renew\"} %" PRIu64 "\n", stats->renewals);
-    put_counter(out, "unrecorded", stats->unrecorded, "Runs and successes of jobs that could not be recorded.");
-    put_counter(out, "request_errors", stats->server_errors, "Requests to the store that failed.");
-    put_counter(out, "notifications", stats->news, "Notifications received from the store.");
+    put_labelled(out, &ACQUIRES,
+                 (uint64_t[]){stats->acquired, stats->reentered, stats->busy, stats->cancelled, stats->failed});
+    put_number(out, &RELEASED, stats->released);
+    put_number(out, &LOST, stats->lost);
+    put_number(out, &RENEWED, stats->renewed);
+    put_labelled(out, &REQUESTS, (uint64_t[]){stats->attempts, stats->releases, stats->renewals});
+    put_number(out, &UNRECORDED, stats->unrecorded);
+    put_number(out, &REQUEST_ERRORS, stats->server_errors);
+    put_number(out, &NOTIFICATIONS, stats->news);
 }
 
 static void put_snapshot(output *out, const hf_snapshot *stats)
 {
     put_gauges(out, stats);
     put_counters(out, stats);
-    put_histogram(out, "wait_seconds", &stats->waited, "Time from the call of an acquire to its grant.");
-    put_histogram(out, "hold_seconds", &stats->held, "Time from a grant to its release.");
+    put_histogram(out, &WAIT_SECONDS, &stats->waited);
+    put_histogram(out, &HOLD_SECONDS, &stats->held);
 }
 
-static void put_series(output *out, const char *name, const hf_prefix_waits *row)
+static void put_series(output *out, const family *f, const hf_prefix_waits *row)
 {
-    put(out, PREFIX "%s{prefix=\"", name);
+    put_name(out, f);
+    put(out, "{%s=\"", f->label);
     for (const char *c = row->label; *c != '\0'; c++)
         put(out, "%s%c", *c == '\\' || *c == '"' ? "\\" : "", *c);
     put(out, "\"} ");
@@ -118,19 +123,19 @@ static void put_series(output *out, const char *name, const hf_prefix_waits *row
 
 static void put_prefixes(output *out, const hf_prefix_waits rows[], size_t count)
 {
-    put_family(out, "prefix_waiting", "gauge", "Callers that wait now, by the first part of the name.");
+    put_family(out, &PREFIX_WAITING);
     for (size_t i = 0; i < count; i++) {
-        put_series(out, "prefix_waiting", &rows[i]);
+        put_series(out, &PREFIX_WAITING, &rows[i]);
         put(out, "%" PRIu64 "\n", rows[i].waiting);
     }
-    put_family(out, "prefix_waits", "counter", "Finished waits, with any outcome.");
+    put_family(out, &PREFIX_WAITS);
     for (size_t i = 0; i < count; i++) {
-        put_series(out, "prefix_waits_total", &rows[i]);
+        put_series(out, &PREFIX_WAITS, &rows[i]);
         put(out, "%" PRIu64 "\n", rows[i].waits);
     }
-    put_seconds_family(out, "prefix_wait_seconds", "counter", "Time spent in finished waits.");
+    put_family(out, &PREFIX_WAIT_SECONDS);
     for (size_t i = 0; i < count; i++) {
-        put_series(out, "prefix_wait_seconds_total", &rows[i]);
+        put_series(out, &PREFIX_WAIT_SECONDS, &rows[i]);
         put(out, SECONDS "\n", FROM_US(rows[i].waited_us));
     }
 }
@@ -140,15 +145,10 @@ static void put_transactions(output *out)
     hf_process_snapshot stats = {.size = sizeof stats};
 
     hf_process_stats(&stats);
-    put_family(out, "transactions", "counter", "Transactions by outcome.");
-    put(out, PREFIX "transactions_total{outcome=\"committed\"} %" PRIu64 "\n", stats.committed);
-    put(out, PREFIX "transactions_total{outcome=\"repeated\"} %" PRIu64 "\n", stats.repeated);
-    put(out, PREFIX "transactions_total{outcome=\"stale\"} %" PRIu64 "\n", stats.stale);
-    put(out, PREFIX "transactions_total{outcome=\"busy\"} %" PRIu64 "\n", stats.busy);
-    put(out, PREFIX "transactions_total{outcome=\"retried\"} %" PRIu64 "\n", stats.retried);
-    put(out, PREFIX "transactions_total{outcome=\"unknown\"} %" PRIu64 "\n", stats.unknown);
-    put(out, PREFIX "transactions_total{outcome=\"failed\"} %" PRIu64 "\n", stats.failed);
-    put_counter(out, "take_overs", stats.take_overs, "Silent holders whose transaction this program has ended.");
+    put_labelled(out, &TRANSACTIONS,
+                 (uint64_t[]){stats.committed, stats.repeated, stats.stale, stats.busy, stats.retried, stats.unknown,
+                              stats.failed});
+    put_number(out, &TAKE_OVERS, stats.take_overs);
 }
 
 /* `rows` has room for the prefixes of each client, and for those of transaction locks. */

@@ -9,11 +9,9 @@
 
 #include "base/error.h"
 #include "base/threads/process_stats.h"
+#include "transaction/session/error_table.h"
 
-enum { MYSQL_ROW_CHANGED = 1020, MYSQL_LOCK_TIMEOUT = 1205, MYSQL_NO_ROUTINE = 1305, MYSQL_ROUTINE_DENIED = 1370 };
-enum { MYSQL_NO_DEFINER = 1449, MYSQL_KILLED = 1927, MYSQL_GONE = 2006, MYSQL_LOST = 2013 };
-enum { MYSQL_TABLE_DENIED = 1142, MYSQL_NO_TABLE = 1146, MYSQL_REFUSALS = 31000 };
-enum { MYSQL_DATABASE_DENIED = 1044, MYSQL_READ_ONLY = 1290 };
+enum { MYSQL_ROW_CHANGED = 1020, MYSQL_NO_ROUTINE = 1305, MYSQL_NO_DEFINER = 1449, MYSQL_REFUSALS = 31000 };
 enum { SQLITE_BUSY = 5, SQLITE_NOMEM = 7, SQLITE_CONSTRAINT = 19 };
 
 /* Keeps the message's first line. The others quote the statement. */
@@ -58,6 +56,17 @@ static bool is_refusal(const hf__sql_error *error, const char *code)
     return says(error, words);
 }
 
+/* `codes` is a list of error_table.h. MySQL's numbers have four digits. */
+static bool is_among(const hf__sql_error *error, const char *const codes[])
+{
+    for (const char *code; (code = *codes) != nullptr; codes++) {
+        if (strlen(code) == 4 ? is_mysql(error, (int)strtol(code, nullptr, 10))
+                              : has_state(error, code) || (code[0] == 'L' && is_refusal(error, code)))
+            return true;
+    }
+    return false;
+}
+
 /* MySQL has the same number for a missing routine. */
 static bool is_missing_savepoint(const hf__sql_error *error)
 {
@@ -73,42 +82,26 @@ static bool is_conflict(const hf__sql_error *error)
 /* MySQL's routines have the same code for a rollback during a wait. */
 static bool may_be_old_snapshot(const hf__sql_error *error)
 {
-    return is_mysql(error, MYSQL_ROW_CHANGED) || (error->sqlstate[0] != '\0' && is_refusal(error, "LK008"));
+    return error->sqlstate[0] != '\0' && is_among(error, CODES_OLD_SNAPSHOT);
 }
 
 static bool is_timeout(const hf__sql_error *error)
 {
-    return has_state(error, "55P03") || is_mysql(error, MYSQL_LOCK_TIMEOUT) || is_sqlite(error, SQLITE_BUSY);
+    return is_among(error, CODES_TIMEOUT) || is_sqlite(error, SQLITE_BUSY);
 }
 
 /* Whether a routine or a table of Holdfast is missing. */
 static bool is_missing(const hf__sql_error *error)
 {
     return says(error, "holdfast_") && !is_missing_savepoint(error) &&
-           (has_state(error, "42883") || has_state(error, "42P01") || is_mysql(error, MYSQL_NO_ROUTINE) ||
-            is_mysql(error, MYSQL_NO_TABLE) || says(error, "no such table"));
-}
-
-static bool is_denied(const hf__sql_error *error)
-{
-    return has_state(error, "42501") || is_mysql(error, MYSQL_ROUTINE_DENIED) || is_mysql(error, MYSQL_TABLE_DENIED);
-}
-
-static bool is_read_only(const hf__sql_error *error)
-{
-    return has_state(error, "25006");
+           (is_among(error, CODES_MISSING_ON_POSTGRESQL) || is_among(error, CODES_MISSING_ON_MYSQL) ||
+            says(error, "no such table"));
 }
 
 /* PgBouncer has one SQLSTATE for all its errors. */
 bool hf__sql_error_is_lost_connection(const hf__sql_error *error)
 {
-    static const char *const states[] = {"57P01", "08000", "08003", "08006", "08007"};
-
-    for (size_t i = 0; i < sizeof states / sizeof states[0]; i++)
-        if (has_state(error, states[i]))
-            return true;
-    return (has_state(error, "08P01") && says(error, "server conn crashed")) || is_mysql(error, MYSQL_KILLED) ||
-           is_mysql(error, MYSQL_GONE) || is_mysql(error, MYSQL_LOST);
+    return is_among(error, CODES_LOST_CONNECTION) || (has_state(error, "08P01") && says(error, "server conn crashed"));
 }
 
 bool hf__sql_error_needs_take_over(const hf__sql_error *error, bool wait_is_over)
@@ -180,7 +173,7 @@ int hf__sql_error_of_work(const hf__sql_error *error, hf_error *err)
 
 int hf__sql_error_of_own(const hf__sql_error *error, hf_error *err)
 {
-    if (is_refusal(error, "LK001") || is_refusal(error, "LK002") || is_refusal(error, "LK005"))
+    if (is_among(error, CODES_STALE))
         return report(error, HF_STALE, "the guard has refused this holder", err);
     if (is_timeout(error))
         return report_timeout(error, err);
@@ -191,9 +184,9 @@ int hf__sql_error_of_own(const hf__sql_error *error, hf_error *err)
                       "the schema is missing or old; its owner must call hf_install_guards(), or apply the script of "
                       "`holdfast schema --guards`",
                       err);
-    if (is_denied(error) && says(error, "holdfast_"))
+    if (is_among(error, CODES_DENIED) && says(error, "holdfast_"))
         return report(error, HF_ETRANSACTION, "grant this account the rights that docs/operation/schema.md lists", err);
-    if (is_refusal(error, "LK014") || is_refusal(error, "LK015") || is_refusal(error, "LK017"))
+    if (is_among(error, CODES_NEEDS_REPAIR))
         return report(error, HF_ETRANSACTION, "the schema needs a repair", err);
     if (is_mysql(error, MYSQL_NO_DEFINER))
         return report(error, HF_ETRANSACTION, "create the definer, and grant it rights on this database", err);
@@ -201,7 +194,7 @@ int hf__sql_error_of_own(const hf__sql_error *error, hf_error *err)
         return says(error, "this key has no open mark")
                    ? report(error, HF_ETRANSACTION, "the transaction has ended too early", err)
                    : report(error, HF_EINVALID, "the database has refused an argument", err);
-    if (is_read_only(error))
+    if (is_among(error, CODES_READ_ONLY))
         return report(error, HF_ETRANSACTION, "the transaction is read-only; use a writable one, on the primary", err);
     if (has_state(error, "25P02"))
         return report(error, HF_ETRANSACTION, "the work has ignored the error of a statement", err);
@@ -213,8 +206,7 @@ int hf__sql_error_of_own(const hf__sql_error *error, hf_error *err)
 
 int hf__sql_error_of_install(const hf__sql_error *error, hf_error *err)
 {
-    if (is_denied(error) || is_read_only(error) || is_mysql(error, MYSQL_DATABASE_DENIED) ||
-        is_mysql(error, MYSQL_READ_ONLY))
+    if (is_among(error, CODES_MAY_NOT_INSTALL))
         return report(error, HF_ETRANSACTION, "cannot install the schema; its owner must do that, on the primary", err);
     return hf__sql_error_of_own(error, err);
 }

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MIT
 /** The numbers of a store or of the process. They are plain data, because several copies of the package share them. */
+import { FAMILIES } from './metric-table';
 
-export const ACQUIRE_OUTCOMES = ['acquired', 'reentered', 'busy', 'cancelled', 'failed'] as const;
-export const TRANSACTION_OUTCOMES = ['committed', 'repeated', 'stale', 'busy', 'retried', 'unknown', 'failed'] as const;
+const ACQUIRE_OUTCOMES = FAMILIES.acquires.values;
+const TRANSACTION_OUTCOMES = FAMILIES.transactions.values;
 export const AGENT_COUNTERS = [
   'renewed',
   'attempts',

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 /** A holder that take-over has ended sees only a lost connection, and can no longer ask the server why. */
 import { withCauses } from '../causes';
+import { CODES } from '../sql/error-table';
 import { codeOf, messageOf } from '../sql/refusals';
 
 export const SHORTEST_SILENCE = 1000;
@@ -8,7 +9,7 @@ export const SHORTEST_SILENCE = 1000;
 const NOTE = 'take-over may have ended this transaction because it was silent: see docs/operation/take-over.md';
 
 /** The last two are the numbers of the driver mariadb. */
-const SERVER_CODES = /^(57P01|0800[0367]|1927|2006|2013|45009|45013)$/;
+const SERVER_CODES = [...CODES.LOST_CONNECTION, '45009', '45013'];
 /** Those of mysql2, postgres.js, Prisma and TypeORM. */
 const LIBRARY_CODES = /^(PROTOCOL_CONNECTION_LOST|CONNECTION_CLOSED|P1017|QueryRunner(Provider)?AlreadyReleasedError)$/;
 /** PgBouncer, pg and mysql2 have no codes for these. */
@@ -18,7 +19,7 @@ const WORDS = /server conn crashed|Connection terminated unexpectedly|error and 
 function isLostConnection(error: Record<string, unknown>, isOfWork: boolean): boolean {
   const code = String(error.code ?? error.name);
   if (code === 'ECONNRESET' || code === 'EPIPE') return !isOfWork || error.fatal === true;
-  return SERVER_CODES.test(codeOf(error) ?? '') || LIBRARY_CODES.test(code) || WORDS.test(messageOf(error));
+  return SERVER_CODES.includes(codeOf(error) ?? '') || LIBRARY_CODES.test(code) || WORDS.test(messageOf(error));
 }
 
 /** Returns the loss of the connection that has failed one of Holdfast's own statements, or a commit. */

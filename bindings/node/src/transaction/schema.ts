@@ -3,14 +3,12 @@
 import { connectedSessionOf } from '../drivers/recognise';
 import { isObject, type Dialect, type Session, type Transact } from '../drivers/session';
 import { HoldfastError } from '../error';
+import { CODES } from '../sql/error-table';
 import { findServerError, howToInstall } from '../sql/refusals';
 import { MYSQL_EXISTING, MYSQL_REPLACE, MYSQL_TOO_OLD, SCHEMA } from '../sql/schema.generated';
 import { END_TRANSACTION, findAnswer, isInTransaction, newNonce, run, tryToRun } from '../sql/statements';
 import { borrow } from './commit';
 import { transactOnPool } from './driver';
-
-/** The account may not create or replace an object, or the server is read-only. */
-const MAY_NOT_INSTALL = /^(42501|25006|1044|1142|1290|1792|1836)$/;
 
 /** The options of `installGuards()`. */
 export interface InstallOptions {
@@ -73,7 +71,7 @@ async function replace(session: Session, name: string, creation: string): Promis
 
 function explainFailure(error: unknown, dialect: Dialect): unknown {
   const refusal = findServerError(error);
-  if (!refusal || !MAY_NOT_INSTALL.test(refusal.code)) return error;
+  if (!refusal || !CODES.MAY_NOT_INSTALL.includes(refusal.code)) return error;
   const cause = error instanceof HoldfastError ? error.cause : error;
   return new HoldfastError('HF_ETRANSACTION', `${refusal.message}; ${howToInstall(dialect)}`, { cause });
 }

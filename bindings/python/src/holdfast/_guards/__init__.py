@@ -19,4 +19,5 @@ adapters.py may import the folder of an ORM.
     support/       helpers that know no database
     doubt.py       tells a commit in doubt from one that has failed
     refusals.py    turns a server's errors into this package's exceptions
+    error_table.py the servers' codes, which are generated
 """

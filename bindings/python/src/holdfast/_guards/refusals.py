@@ -19,28 +19,25 @@ from .._errors import (
     Unreachable,
     Unsupported,
 )
+from . import error_table as table
 
 ROLLED_BACK = ((1213,), (1020,))  # MySQL's errors for a deadlock, and for an outdated snapshot
 TIMEOUTS_ROLL_BACK = "SELECT @@innodb_rollback_on_timeout"
-LOCK_FIRST = "take all locks in the outer call, give that call retries, or run the transaction at READ COMMITTED"
 _WRAPPERS_MAX = 16  # the causes of an exception may form a circle
 _CUT = "the connection to the database was cut before the commit, so the transaction is rolled back; repeat all of it"
 _CLOSED_IN_DRIVER = re.compile(r"connection .*(closed|released back to the pool)|^\(?0\b")  # 0 is PyMySQL's number
 _EVENTS_MODULE = "sqlalchemy.event.attr"
 _LOCKS = re.compile(r"\bholdfast_(begin_work|lock)\b", re.I)
 
+_MISSING = [*table.MISSING_ON_POSTGRESQL, *table.MISSING_ON_MYSQL, "42703", "42704", "1932"]
 _CLASSES: dict[str, type[Error]] = {
-    "LK001": Stale,
-    "LK002": Stale,
+    **dict.fromkeys(table.STALE, Stale),
+    **dict.fromkeys([*table.MISPLACED, *table.NEEDS_REPAIR], TransactionError),
     "LK003": InvalidArgument,
-    "LK004": TransactionError,
-    "LK005": Stale,
     "LK006": Done,
     "LK007": Mismatch,
     "LK008": SerializationFailure,
     "LK009": Unsupported,
-    "LK011": TransactionError,
-    "LK017": TransactionError,
 }
 
 
@@ -127,12 +124,12 @@ def schema_error(error: Exception) -> TransactionError | None:
     line = text_of(error).partition("\n")[0]
     if isinstance(error, Error) or "holdfast_" not in line or is_missing_savepoint(error):
         return None
-    if _has_code(error, ("42883", "42P01", "42703", "42704"), (1305, 1146, 1932)) or "no such table" in line:
+    if _has_code(error, *_MISSING) or "no such table" in line:
         return TransactionError(
             f"this database lacks Holdfast's schema, or a part of it ({line}); the schema's owner must install it, "
             + _installation(error)
         )
-    if _has_code(error, ("42501",), (1142, 1143, 1370)):
+    if _has_code(error, *table.DENIED, "1143"):
         rights = "SELECT, INSERT and UPDATE" if _dialect_of(error) == "postgresql" else "SELECT"
         return TransactionError(
             f"this account may not use Holdfast's schema ({line}); grant it EXECUTE on the routines, and {rights} on "
@@ -153,9 +150,9 @@ def installing() -> Iterator[None]:
     try:
         yield
     except Exception as error:
-        if repair := re.search(r"holdfast LK01[457]: .*", text_of(error)):
+        if repair := re.search(f"holdfast ({'|'.join(table.NEEDS_REPAIR)}): .*", text_of(error)):
             raise TransactionError(repair[0].rstrip("'")) from error  # SQLite quotes it
-        if not _has_code(error, ("42501", "25006"), (1044, 1142, 1290, 1370, 1792, 1836)):
+        if not _has_code(error, *table.MAY_NOT_INSTALL):
             raise
         raise TransactionError(
             "Holdfast's schema is missing or outdated, and this connection may not change it "
@@ -179,16 +176,17 @@ def raise_if_refusal(error: Exception, name: str, routine: str = "guard") -> Non
         reason = text.partition(f"holdfast {code}: ")[2].partition("\n")[0]
         advice = advice_on_snapshot(error)
         raise _CLASSES.get(code, Error)(f"the {routine} of {name!r} says: {reason} ({code}){advice}") from error
-    if _has_code(error, (), (1153,)):
+    if _has_code(error, "1153"):
         raise InvalidArgument(f"a statement of {name!r} is too long; raise the server's max_allowed_packet") from error
-    if _has_code(error, (), (1449,)):
+    if _has_code(error, "1449"):
         raise TransactionError(f"{text}; create that account, and grant it rights on this database") from error
     raise_if_schema_error(error)
 
 
 def advice_on_snapshot(error: BaseException) -> str:
     """Return a further sentence if MySQL may have refused an old snapshot. A rollback during a wait has LK008 too."""
-    return f". If the transaction has read before this lock, {LOCK_FIRST}" if _number(error) in (1020, 31008) else ""
+    may_be_old = _code_of_mysql(error) in table.OLD_SNAPSHOT
+    return f". If the transaction has read before this lock, {table.LOCK_FIRST}" if may_be_old else ""
 
 
 def _number(error: BaseException) -> int | None:
@@ -196,30 +194,34 @@ def _number(error: BaseException) -> int | None:
     return next((each for each in _of_driver(error).args[:1] if type(each) is int), None)
 
 
+def _code_of_mysql(error: BaseException) -> str:
+    return re.sub(r"^31(0\d\d)$", r"LK\1", str(_number(error)))
+
+
 def _state(error: BaseException) -> object:
     cause = _of_driver(error)
     return getattr(cause, "sqlstate", None) or getattr(cause, "pgcode", None)
 
 
-def _has_code(error: BaseException, states: tuple[str, ...], numbers: tuple[int, ...]) -> bool:
+def _has_code(error: BaseException, *codes: str) -> bool:
     """Look for an SQLSTATE of PostgreSQL or an error number of MySQL, also behind an exception of this package."""
     if isinstance(error, Error) and error.__cause__:
         error = error.__cause__
-    return _state(error) in states or any(_of_driver(error).args[:1] == (number,) for number in numbers)
+    return _state(error) in codes or _code_of_mysql(error) in codes
 
 
 def is_missing_savepoint(error: BaseException) -> bool:
-    is_of_mysql = _has_code(error, (), (1305,)) and "SAVEPOINT" in text_of(error)
-    return is_of_mysql or _has_code(error, ("3B001", "25P01"), ()) or "no such savepoint" in text_of(error)
+    is_of_mysql = _has_code(error, "1305") and "SAVEPOINT" in text_of(error)
+    return is_of_mysql or _has_code(error, *table.NO_TRANSACTION) or "no such savepoint" in text_of(error)
 
 
 def forbids_savepoints(error: BaseException) -> bool:
     """MariaDB refuses all savepoints once the transaction has read a table of the engine Aria."""
-    return _has_code(error, (), (1178,))
+    return _has_code(error, "1178")
 
 
 def is_too_large(error: BaseException) -> bool:
-    return _has_code(error, (), (1301,))
+    return _has_code(error, "1301")
 
 
 def is_aborted(error: Exception) -> bool:
@@ -228,7 +230,7 @@ def is_aborted(error: Exception) -> bool:
 
 
 def is_read_only(error: Exception) -> bool:
-    return _has_code(error, ("25006",), (1792,))
+    return _has_code(error, *table.READ_ONLY)
 
 
 def is_from_hook(error: BaseException) -> bool:
@@ -261,7 +263,7 @@ def ends_mysql_transaction(error: BaseException, sql: str = "") -> bool:
 
 
 def is_failed_proof(error: BaseException) -> bool:
-    return _has_code(error, ("LK010",), (31010,))
+    return _has_code(error, "LK010")
 
 
 def raise_if_lock_lost(error: BaseException) -> None:
@@ -273,7 +275,7 @@ def raise_if_lock_lost(error: BaseException) -> None:
         ) from error
     if is_failed_proof(error):
         _refuse_commit(text_of(error), error)
-    if _has_code(error, (), (1044, 1046, 1109, 1142, 1146, 1305, 1370)):
+    if _has_code(error, *table.OUT_OF_REACH):
         raise TransactionError(
             f"this transaction cannot commit, because its lock cannot be proved ({text_of(error)}); if the work "
             "chooses another database, switch back before its end"
@@ -335,7 +337,7 @@ def is_outdated(error: Exception) -> bool:
 
 def is_timeout(error: Exception) -> bool:
     """Return whether a wait for another transaction has ended."""
-    timeout = _state(error) == "55P03" or _of_driver(error).args[:1] in ((1205,), ("database is locked",))
+    timeout = _has_code(error, *table.TIMEOUT) or _of_driver(error).args[:1] == ("database is locked",)
     return timeout and not isinstance(error, Error)
 
 
@@ -345,7 +347,7 @@ def is_lost_connection(error: BaseException) -> bool:
         return is_lost_connection(error.__cause__)
     if isinstance(error, Error):
         return isinstance(error, Unreachable) and error.args == (_CUT,)
-    if _has_code(error, ("57P01", "08000", "08003", "08006", "08007"), (1927, 2006, 2013)):
+    if _has_code(error, *table.LOST_CONNECTION):
         return True
     if _state(error):
         return _state(error) == "08P01" and "server conn crashed" in text_of(error)

@@ -4,39 +4,11 @@
 from collections.abc import Iterator
 from typing import NamedTuple
 
+from .metric_table import FAMILIES
 from .prefixes import OTHER
 from .tally import GAUGES, Figures
 
 _NAMESPACE = "holdfast_client_"
-_HELP = {
-    "held": "Grants held now.",
-    "waiting": "Acquires in progress.",
-    "unanswered_acquires": "Acquires in progress whose last request got no reply.",
-    "unconfirmed_acquires": "Acquires in progress that wait for replicas.",
-    "undelivered_releases": "Releases that have not reached the store yet.",
-    "linger_seconds": "Time for which a minimum hold still needs this client.",
-    "acquires": "Finished acquires.",
-    "released": "Grants released.",
-    "lost": "Grants lost before their release.",
-    "renewed": "Leases renewed.",
-    "requests": "Requests to the store. One renewal request covers many leases.",
-    "unrecorded": "Runs and successes of jobs that could not be recorded.",
-    "request_errors": "Requests to the store that failed.",
-    "notifications": "Notifications received from the store.",
-    "wait_seconds": "Time from the call of an acquire to its grant.",
-    "hold_seconds": "Time from a grant to its release.",
-    "transactions": "Transactions by outcome.",
-    "take_overs": "Silent holders whose transaction this program has ended.",
-    "prefix_waiting": "Callers that wait now, by the first part of the name.",
-    "prefix_waits": "Finished waits, with any outcome.",
-    "prefix_wait_seconds": "Time spent in finished waits.",
-}
-_LABELS = {
-    "acquires": ("outcome", ["acquired", "reentered", "busy", "cancelled", "failed"]),
-    "requests": ("operation", ["attempt", "release", "renew"]),
-    "transactions": ("outcome", ["committed", "repeated", "stale", "busy", "retried", "unknown", "failed"]),
-}
-_HISTOGRAMS = ("wait_seconds", "hold_seconds")
 _BUCKETS = range(7, 31)  # the bound of bucket i is 2**i microseconds
 _ESCAPES = str.maketrans({"\\": r"\\", '"': r"\""})
 
@@ -95,7 +67,7 @@ class Metrics(str):
 
 
 def families_of(figures: Figures) -> tuple[MetricFamily, ...]:
-    return tuple(_family(name, figures) for name in _HELP)
+    return tuple(_family(name, figures) for name in FAMILIES)
 
 
 def metrics_of(figures: Figures) -> Metrics:
@@ -106,17 +78,17 @@ def metrics_of(figures: Figures) -> Metrics:
 
 
 def _family(name: str, figures: Figures) -> MetricFamily:
-    kind = "histogram" if name in _HISTOGRAMS else "gauge" if name in GAUGES else "counter"
+    kind, help_text, _, _ = FAMILIES[name]
     samples = _histogram(name, figures) if kind == "histogram" else _series(name, figures)
-    return MetricFamily(_NAMESPACE + name, _HELP[name], kind, tuple(samples))
+    return MetricFamily(_NAMESPACE + name, help_text, kind, tuple(samples))
 
 
 def _series(name: str, figures: Figures) -> Iterator[MetricSample]:
     whole_name = _NAMESPACE + name + ("" if name in GAUGES else "_total")
-    label, choices = _LABELS.get(name, ("", [""]))
-    if name.startswith("prefix_"):
-        label, choices = "prefix", sorted({OTHER, *(prefix for family, prefix in figures if family == "prefix_waits")})
-    for choice in choices:
+    _, _, label, choices = FAMILIES[name]
+    if label == "prefix":
+        choices = sorted({OTHER, *(prefix for family, prefix in figures if family == "prefix_waits")})
+    for choice in choices or [""]:
         value = figures[name, choice] / 1e6 if name.endswith("_seconds") else figures[name, choice]
         yield MetricSample(whole_name, {label: choice} if label else {}, value)
 

@@ -4,19 +4,12 @@
 from collections import Counter
 from collections.abc import Iterable
 
+from .metric_table import FAMILIES
 from .prefixes import OTHER
 
 Figures = Counter[tuple[str, str]]  # by family and the value of its label, or "". Times are in microseconds
 
-GAUGES = {
-    "held",
-    "waiting",
-    "unanswered_acquires",
-    "unconfirmed_acquires",
-    "undelivered_releases",
-    "linger_seconds",
-    "prefix_waiting",
-}
+GAUGES = {name for name, (kind, *_) in FAMILIES.items() if kind == "gauge"}
 LONG_WAIT_US = 1_000_000
 
 _PREFIXES_MAX = 20  # as many again are for long waits

@@ -21,8 +21,8 @@ from ..drivers.database import Row
 from ..drivers.driver_state import DriverState
 from ..drivers.mysql_keep_alive import KeepAlive
 from ..drivers.psycopg_pipelines import with_pipelines
+from ..error_table import LOCK_FIRST
 from ..refusals import (
-    LOCK_FIRST,
     TIMEOUTS_ROLL_BACK,
     advice_on_snapshot,
     is_aborted,

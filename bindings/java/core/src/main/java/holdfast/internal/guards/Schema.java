@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import holdfast.HoldfastException;
 import holdfast.internal.jdbc.Database;
+import holdfast.internal.jdbc.ErrorTable;
 import holdfast.internal.jdbc.Framework;
 import holdfast.internal.jdbc.Shards;
 import holdfast.internal.jdbc.SqlErrors;
@@ -23,8 +24,6 @@ import javax.sql.DataSource;
 public final class Schema {
     private static final Pattern CREATED_NAME = Pattern.compile("IF NOT EXISTS (holdfast_\\w+)");
     private static final Pattern INCLUDE = Pattern.compile("(?m)^\\\\ir (.+)\\R");
-    private static final List<String> REFUSED_CHANGES =
-            List.of("1044", "1142", "1227", "1290", "1370", "1792", "1836", "25006", "42501");
 
     private Schema() {}
 
@@ -45,7 +44,7 @@ public final class Schema {
 
     /** Adds the remedy if the account lacks a right, or the server is read-only. */
     private static HoldfastException explain(HoldfastException error, Database database) {
-        if (REFUSED_CHANGES.stream().noneMatch(code -> SqlErrors.isRefusal(error, code))) return error;
+        if (ErrorTable.MAY_NOT_INSTALL.stream().noneMatch(code -> SqlErrors.isRefusal(error, code))) return error;
         String text = "cannot install the guards' schema: " + SqlErrors.firstLine(error.getCause())
                 + SqlErrors.adviceToInstall(database.isMysql);
         return HoldfastException.of("HF_ETRANSACTION", text, error.getCause());

@@ -5,7 +5,6 @@ import holdfast.HoldfastException;
 import holdfast.internal.base.Causes;
 import holdfast.internal.base.Note;
 import java.sql.SQLException;
-import java.util.List;
 import java.util.Objects;
 import java.util.function.Predicate;
 import java.util.regex.Matcher;
@@ -14,78 +13,44 @@ import java.util.stream.Stream;
 
 /** Gives Holdfast's codes to the errors of a database. */
 public final class SqlErrors {
-    public static final String REPEAT = "; roll back and repeat the transaction";
-    public static final String LOCK_FIRST =
-            "take all locks in the outer call, give that call retries, or run the transaction at READ COMMITTED";
+    public static final String REPEAT = "; " + ErrorTable.REPEAT;
+    public static final String LOCK_FIRST = ErrorTable.LOCK_FIRST;
     public static final String OR_LOCK_ONLY = "if the lock protects no rows, give it lockOnly";
-    private static final String NAME_IN_USE = "; another transaction uses this name, and is slow or frozen";
-    private static final String TAKE_OVER =
-            "; if that transaction is stuck, end it by hand, or let holdfast_take_over() end the silent holders of "
-                    + "transaction locks: see docs/operation/take-over.md";
     private static final String WITHOUT_GUARDS = Framework.CURRENT.adviceWithoutGuards();
-    private static final String GRANT =
-            "; grant this account the rights that docs/operation/schema.md lists" + WITHOUT_GUARDS;
     private static final Pattern OWN_CODE = Pattern.compile("holdfast (LK\\d+)");
     private static final Pattern OPEN_STREAM = Pattern.compile("^Streaming result set \\S+@(\\p{XDigit}{1,8}) ");
-
-    /** Its pattern is sought in the error's {@link #codeOf code}, a space, and its message. */
-    private record Refusal(Pattern pattern, String code, String advice) {
-        Refusal(String pattern, String code, String advice) {
-            this(Pattern.compile(pattern), code, advice);
-        }
-    }
-
-    private static final List<Refusal> REFUSALS = List.of(
-            new Refusal("^LK00[125]", "HF_STALE", ""),
-            new Refusal("^(55P03|1205) .*take-over", "HF_BUSY", NAME_IN_USE),
-            new Refusal("^(55P03|1205) ", "HF_BUSY", NAME_IN_USE + TAKE_OVER),
-            new Refusal("^LK0(04|10|11|14|15|17)", "HF_ETRANSACTION", ""),
-            new Refusal("^1449 ", "HF_ETRANSACTION", "; create that account, and grant it rights on this database"),
-            new Refusal(
-                    "^(25006|1792) |^S1009 Connection is read-only",
-                    "HF_ETRANSACTION",
-                    "; guards and marks are writes, so use a transaction that is not read-only, on the primary"),
-            new Refusal(
-                    "^LK003 .*no open mark|^25P0|^3B001|^1305 .*SAVEPOINT",
-                    "HF_ETRANSACTION",
-                    "; no transaction is open, or it has failed or was ended by the work"),
-            new Refusal("^LK003", "HF_EINVALID", ""),
-            new Refusal("^(42883|42P01) ", "HF_ETRANSACTION", adviceToInstall(false) + WITHOUT_GUARDS),
-            new Refusal("^(1305|1146) ", "HF_ETRANSACTION", adviceToInstall(true) + WITHOUT_GUARDS),
-            new Refusal("^(42501|1370|1142) ", "HF_ETRANSACTION", GRANT));
 
     private SqlErrors() {}
 
     public static String adviceToInstall(boolean isMysql) {
-        return "; the schema's owner must install it on the primary, with installGuards(), the starter's "
-                + "holdfast.guards.install=true, or the output of 'holdfast schema --guards "
-                + (isMysql ? "mysql'" : "postgresql'");
+        return "; " + (isMysql ? ErrorTable.INSTALL_ON_MYSQL : ErrorTable.INSTALL_ON_POSTGRESQL);
     }
 
     /** Translates the error of one of Holdfast's own statements. */
     public static HoldfastException translate(SQLException error) {
-        if (isConflict(error)) return HoldfastException.of("HF_RETRY", firstLine(error) + remedyOf(error), error);
-        String text = codeOf(error) + " " + error.getMessage();
-        for (Refusal refusal : REFUSALS) {
-            if (refusal.pattern().matcher(text).find()) {
-                return HoldfastException.of(refusal.code(), firstLine(error) + refusal.advice(), error);
-            }
+        String code = codeInTable(error);
+        for (ErrorTable.Refusal refusal : ErrorTable.REFUSALS) {
+            if (!refusal.codes().contains(code)) continue;
+            if (!refusal.pattern().matcher(String.valueOf(error.getMessage())).find()) continue;
+            String advice = refusal.advice().replace("{without_guards}", WITHOUT_GUARDS);
+            return HoldfastException.of(refusal.status(), firstLine(error) + advice, error);
         }
         boolean isOutage = reportsLoss(error) || "08001".equals(error.getSQLState());
         return HoldfastException.of(isOutage ? "HF_EUNREACHABLE" : "HF_EREFUSED", error.getMessage(), error);
     }
 
-    /** MySQL's routines have one number for an old snapshot and for a rollback during a wait. */
-    private static String remedyOf(SQLException conflict) {
-        boolean mayBeSnapshot = numberOf(conflict).matches("31008|1020");
-        return mayBeSnapshot ? REPEAT + ". If it has read before this lock, " + LOCK_FIRST : REPEAT;
+    /** Connector/J refuses a write on a read-only connection itself, and MySQL has more numbers for a conflict. */
+    private static String codeInTable(SQLException error) {
+        String code = codeOf(error);
+        if (code.equals("S1009") && firstLine(error).startsWith("Connection is read-only")) return "25006";
+        return isConflict(error) && !ErrorTable.CONFLICT.contains(code) ? "40001" : code;
     }
 
     /** Adds the likely reason if holdfast_end_work or its table is missing or denied, although the lock was taken. */
     public static RuntimeException explainProof(RuntimeException error) {
-        String outOfReach = "1044|1046|1109|1142|1146|1305|1370|42501|42883";
-        if (!(error.getCause() instanceof SQLException cause)
-                || !numberOf(cause).matches(outOfReach)) return error;
+        if (!(error.getCause() instanceof SQLException cause)) return error;
+        String code = numberOf(cause);
+        if (!ErrorTable.OUT_OF_REACH.contains(code) && !code.matches("42501|42883")) return error;
         String text =
                 "cannot prove that the work has kept its lock; if it has chosen another database, schema or role, "
                         + "it must switch back before it returns: ";
@@ -147,8 +112,9 @@ public final class SqlErrors {
 
     /** PgBouncer has one SQLSTATE for all its errors, and HikariCP has none for a connection that it has dropped. */
     private static boolean reportsLoss(SQLException error) {
-        return String.valueOf(error.getSQLState()).matches("57P01|0800[0367]|08S01")
-                || numberOf(error).matches("1927|2006|2013")
+        return ErrorTable.LOST_CONNECTION.contains(String.valueOf(error.getSQLState()))
+                || ErrorTable.LOST_CONNECTION.contains(numberOf(error))
+                || "08S01".equals(error.getSQLState())
                 || firstLine(error).contains("server conn crashed")
                 || (error.getSQLState() == null && firstLine(error).equals("Connection is closed"));
     }

@@ -15,13 +15,13 @@ import java.util.function.Function;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 
-/** The names and texts of the metrics, which all languages share. docs/reference/metrics.md lists them. */
+/** Gives each metric its figures. docs/reference/metrics.md lists them. */
 public final class Families {
     private static final String PREFIX = "holdfast_client_";
 
     public static final List<Times> HISTOGRAMS = List.of(
-            new Times(PREFIX + "wait_seconds", "Time from the call of an acquire to its grant.", each -> each.waits),
-            new Times(PREFIX + "hold_seconds", "Time from a grant to its release.", each -> each.holds));
+            new Times(MetricTable.WAIT_SECONDS, each -> each.waits),
+            new Times(MetricTable.HOLD_SECONDS, each -> each.holds));
 
     /** The gauges and counters that exist now. */
     public final List<Series> series = new ArrayList<>();
@@ -33,7 +33,11 @@ public final class Families {
     public record Series(
             String name, String help, boolean isCounter, Map<String, String> labels, DoubleSupplier value) {}
 
-    public record Times(String name, String help, Function<Tally, Histogram> histogram) {}
+    public record Times(String name, String help, Function<Tally, Histogram> histogram) {
+        Times(MetricTable metric, Function<Tally, Histogram> histogram) {
+            this(PREFIX + metric.name(), metric.help(), histogram);
+        }
+    }
 
     public Families(Tally tally, Collection<AgentWatch> agents) {
         this.tally = tally;
@@ -45,53 +49,41 @@ public final class Families {
     }
 
     private void addLocks() {
-        gauge("held", "Grants held now.").add(Figure.HELD);
-        gauge("waiting", "Acquires in progress.").add(Figure.WAITING);
-        counter("acquires", "Finished acquires.")
-                .add("outcome", "acquired", Figure.ACQUIRED)
-                .add("outcome", "reentered", Figure.REENTERED)
-                .add("outcome", "busy", Figure.BUSY)
-                .add("outcome", "cancelled", Figure.CANCELLED)
-                .add("outcome", "failed", Figure.FAILED);
-        counter("released", "Grants released.").add(Figure.RELEASED);
-        counter("lost", "Grants lost before their release.").add(Figure.LOST);
+        add(MetricTable.HELD, Figure.HELD);
+        add(MetricTable.WAITING, Figure.WAITING);
+        add(MetricTable.ACQUIRES, Figure.ACQUIRED, Figure.REENTERED, Figure.BUSY, Figure.CANCELLED, Figure.FAILED);
+        add(MetricTable.RELEASED, Figure.RELEASED);
+        add(MetricTable.LOST, Figure.LOST);
     }
 
     private void addTransactions() {
-        counter("transactions", "Transactions by outcome.")
-                .add("outcome", "committed", Figure.TX_COMMITTED)
-                .add("outcome", "repeated", Figure.TX_REPEATED)
-                .add("outcome", "stale", Figure.TX_STALE)
-                .add("outcome", "busy", Figure.TX_BUSY)
-                .add("outcome", "retried", Figure.TX_RETRIED)
-                .add("outcome", "unknown", Figure.TX_UNKNOWN)
-                .add("outcome", "failed", Figure.TX_FAILED);
-        counter("take_overs", "Silent holders whose transaction this program has ended.")
-                .add(Figure.TAKE_OVERS);
+        add(
+                MetricTable.TRANSACTIONS,
+                Figure.TX_COMMITTED,
+                Figure.TX_REPEATED,
+                Figure.TX_STALE,
+                Figure.TX_BUSY,
+                Figure.TX_RETRIED,
+                Figure.TX_UNKNOWN,
+                Figure.TX_FAILED);
+        add(MetricTable.TAKE_OVERS, Figure.TAKE_OVERS);
     }
 
     private void addAgents() {
-        counter("agent_restarts", "Agents started in place of one that had died.")
-                .add(Figure.AGENT_RESTARTS);
-        gauge("agents_down", "Agents that have died and are not replaced yet, or do not answer.")
-                .add(() -> agents.stream().filter(AgentWatch::isDown).count());
-        gauge("unanswered_acquires", "Acquires in progress whose last request got no reply.")
-                .add(() -> ofAgents("unanswered").sum());
-        gauge("unconfirmed_acquires", "Acquires in progress that wait for replicas.")
-                .add(() -> ofAgents("unconfirmed").sum());
-        gauge("undelivered_releases", "Releases that have not reached the store yet.")
-                .add(() -> ofAgents("undelivered").sum());
-        gauge("linger_seconds", "Time for which a minimum hold still needs this client.")
-                .add(() -> ofAgents("linger").max().orElse(0) / 1e3);
-        counter("renewed", "Leases renewed.").add(Figure.RENEWED);
-        counter("requests", "Requests to the store. One renewal request covers many leases.")
-                .add("operation", "attempt", Figure.ATTEMPTS)
-                .add("operation", "release", Figure.RELEASES)
-                .add("operation", "renew", Figure.RENEWALS);
-        counter("unrecorded", "Runs and successes of jobs that could not be recorded.")
-                .add(Figure.UNRECORDED);
-        counter("notifications", "Notifications received from the store.").add(Figure.NOTIFICATIONS);
-        counter("request_errors", "Requests to the store that failed.").add(Figure.ERRORS);
+        add(MetricTable.AGENT_RESTARTS, Figure.AGENT_RESTARTS);
+        add(
+                MetricTable.AGENTS_DOWN,
+                "",
+                () -> agents.stream().filter(AgentWatch::isDown).count());
+        add(MetricTable.UNANSWERED_ACQUIRES, "", () -> ofAgents("unanswered").sum());
+        add(MetricTable.UNCONFIRMED_ACQUIRES, "", () -> ofAgents("unconfirmed").sum());
+        add(MetricTable.UNDELIVERED_RELEASES, "", () -> ofAgents("undelivered").sum());
+        add(MetricTable.LINGER_SECONDS, "", () -> ofAgents("linger").max().orElse(0) / 1e3);
+        add(MetricTable.RENEWED, Figure.RENEWED);
+        add(MetricTable.REQUESTS, Figure.ATTEMPTS, Figure.RELEASES, Figure.RENEWALS);
+        add(MetricTable.UNRECORDED, Figure.UNRECORDED);
+        add(MetricTable.NOTIFICATIONS, Figure.NOTIFICATIONS);
+        add(MetricTable.REQUEST_ERRORS, Figure.ERRORS);
     }
 
     private LongStream ofAgents(String gauge) {
@@ -99,15 +91,12 @@ public final class Families {
     }
 
     private void addPrefixes() {
-        Adder waiting = gauge("prefix_waiting", "Callers that wait now, by the first part of the name.");
-        Adder waits = counter("prefix_waits", "Finished waits, with any outcome.");
-        Adder seconds = counter("prefix_wait_seconds", "Time spent in finished waits.");
         List<String> prefixes = PrefixTable.labels();
         IntStream.range(0, prefixes.size()).filter(this::showsPrefix).forEach(index -> {
-            Map<String, String> labels = Map.of("prefix", prefixes.get(index));
-            waiting.add(labels, () -> tally.prefixWaiting.get(index));
-            waits.add(labels, () -> tally.prefixWaits.get(index));
-            seconds.add(labels, () -> tally.prefixMicros.get(index) / 1e6);
+            String prefix = prefixes.get(index);
+            add(MetricTable.PREFIX_WAITING, prefix, () -> tally.prefixWaiting.get(index));
+            add(MetricTable.PREFIX_WAITS, prefix, () -> tally.prefixWaits.get(index));
+            add(MetricTable.PREFIX_WAIT_SECONDS, prefix, () -> tally.prefixMicros.get(index) / 1e6);
         });
     }
 
@@ -117,31 +106,18 @@ public final class Families {
         return tally.prefixWaiting.get(index) > 0 || tally.prefixWaits.get(index) > 0;
     }
 
-    private Adder gauge(String name, String help) {
-        return new Adder(this, PREFIX + name, help, false);
+    /** A metric with a label needs a figure for each of the label's values. */
+    private void add(MetricTable metric, Figure... figures) {
+        List<String> values = metric.label().isEmpty() ? List.of("") : metric.values();
+        for (int i = 0; i < values.size(); i++) {
+            Figure figure = figures[i];
+            add(metric, values.get(i), () -> tally.get(figure));
+        }
     }
 
-    private Adder counter(String name, String help) {
-        return new Adder(this, PREFIX + name, help, true);
-    }
-
-    /** Adds the series of one family. */
-    private record Adder(Families all, String name, String help, boolean isCounter) {
-        void add(Figure figure) {
-            add(() -> all.tally.get(figure));
-        }
-
-        void add(DoubleSupplier value) {
-            add(Map.of(), value);
-        }
-
-        Adder add(String label, String text, Figure figure) {
-            add(Map.of(label, text), () -> all.tally.get(figure));
-            return this;
-        }
-
-        void add(Map<String, String> labels, DoubleSupplier value) {
-            all.series.add(new Series(name, help, isCounter, labels, value));
-        }
+    private void add(MetricTable metric, String labelValue, DoubleSupplier value) {
+        Map<String, String> labels = metric.label().isEmpty() ? Map.of() : Map.of(metric.label(), labelValue);
+        boolean isCounter = metric.type().equals("counter");
+        series.add(new Series(PREFIX + metric.name(), metric.help(), isCounter, labels, value));
     }
 }
