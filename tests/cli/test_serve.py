@@ -57,15 +57,6 @@ def test_a_listing_names_the_program_if_its_client_asks(box):
         assert (holder["program"], holder["pid"]) == (program, pid)
 
 
-@pytest.mark.parametrize("variable", ["HOLDFAST_LIST_AGENT", "HOLDFAST_COMMIT_AFTER_LOSS"])
-def test_a_removed_variable_is_refused(box, variable):
-    box.env[variable] = "1"
-    hello = Agent(box).hello
-    assert hello["status"] == "HF_EINVALID" and variable in hello["text"]
-    box.env[variable] = "0"
-    assert Agent(box).hello["status"] == "HF_OK"
-
-
 def test_a_result_of_the_largest_size(box):
     box.env["HOLDFAST_AGENT_FOR"] = "shop"  # the proof that the result is whole depends on the listed pid
     agent, result = Agent(box), os.urandom(65536).hex()

@@ -38,9 +38,6 @@ export function onAbort(signal: AbortSignal | undefined, callback: Callback): ()
 }
 
 export function checkSignal(options: { signal?: AbortSignal }): void {
-  if ('interrupt' in options) {
-    throw new HoldfastError('HF_EINVALID', 'the option interrupt was removed; pass that signal as the option signal');
-  }
   if (options.signal === undefined || typeof options.signal?.throwIfAborted === 'function') return;
   throw new HoldfastError('HF_EINVALID', 'signal must be an AbortSignal');
 }

@@ -130,7 +130,7 @@ test('work that returns after its signal has aborted is not done', async () => {
   const stopped = store.once('half a job', () => stopping.abort(), { keep: 60_000, signal: stopping.signal });
   await assert.rejects(stopped, { name: 'AbortError' });
   assert.equal(await store.once('half a job', () => 'whole', { keep: 60_000 }), 'whole');
-  await assert.rejects(store.lock('a', { interrupt: stopping.signal }), { code: 'HF_EINVALID', message: /removed/ });
+  await assert.rejects(store.lock('a', { interrupt: stopping.signal }), { code: 'HF_EINVALID', message: /interrupt/ });
 });
 
 test('a timeout that may have stopped the work names the option wait', async () => {

@@ -370,7 +370,7 @@ def test_wrong_arguments_are_refused_before_anything_is_sent():
         assert len(str(refusal.value)) < 200
     with pytest.raises(holdfast.InvalidArgument, match="reserved"):
         holdfast.once_in(None, "#holdfast-tenant-shop#order:1")
-    with pytest.raises(holdfast.InvalidArgument, match="commit=False"):
+    with pytest.raises(holdfast.InvalidArgument, match="commit must be True"):
         holdfast.once_in(None, "key", commit=False)
 
 

@@ -95,9 +95,3 @@ def test_a_semaphore_is_locked_without_a_free_permit(store, name):
         assert not semaphore.locked()
         with semaphore:
             assert semaphore.locked()
-
-
-def test_the_removed_variable_is_refused(monkeypatch):
-    monkeypatch.setenv("HOLDFAST_COMMIT_AFTER_LOSS", "1")
-    with pytest.raises(holdfast.InvalidArgument, match="unset the variable"):
-        holdfast.Store("memory:").holder("a")

@@ -11,7 +11,7 @@ from weakref import WeakSet
 lazy import asyncio
 
 from . import _aio, _green, _records, _system
-from ._errors import Closed, Error, InvalidArgument, Unreachable, Unsupported
+from ._errors import Closed, Error, Unreachable, Unsupported
 from ._metrics.meter import Meter
 from ._metrics.process import this_process
 from ._native import Client, read_store_file, signal_loss
@@ -118,7 +118,6 @@ class Connection:
                 raise
 
     def _open(self) -> Client:
-        _refuse_removed_variable()
         if self._client and self.is_private():
             text = "a forked child cannot use its parent's memory: store, because it would not exclude the parent"
             raise Unsupported(f"{text}; use {_system.SHARED_STORE}")
@@ -143,15 +142,6 @@ class DefaultConnection:
 
     def __reduce__(self) -> tuple[object, ...]:
         return Connection.resolve, (self.resolve(),)
-
-
-def _refuse_removed_variable() -> None:
-    """A program that sets it expects a commit where it would get a rollback."""
-    if os.environ.get("HOLDFAST_COMMIT_AFTER_LOSS", "").strip().lower() in ("1", "true", "yes", "on"):
-        raise InvalidArgument(
-            "HOLDFAST_COMMIT_AFTER_LOSS was removed, and work that watches for the loss of its lock is rolled back "
-            "after a loss; unset the variable, and allow retries"
-        )
 
 
 def _close(client: Client) -> None:

@@ -232,7 +232,7 @@ def once_in(
         None if (every, zone, offset, period) == (None, None, 0, None) else _calendar(every, zone, offset, period)
     )
     if commit not in (None, True):
-        raise InvalidArgument("commit=False was removed; to join a transaction, open it with begin() or atomic()")
+        raise InvalidArgument("commit must be True or left out; to join a transaction, use begin() or atomic()")
     alone = bool(commit) or lock is not None or retries is not None
 
     def make(db: Any, refresh: Refresh, lock: Any, key: Name, request: Request | None) -> Transaction[DatabaseJob]:
