@@ -43,9 +43,6 @@ func (s *Store) keepAsking(ctx context.Context, req request, called time.Time) r
 		if err != nil {
 			return reply{err: err}
 		}
-		if req.Digest != "" && !slices.Contains(a.greeting.Features, "request_sha256") {
-			return reply{err: fail("HF_EAGENT", "for the option Request, the agent %s is %w", a.path, errAgentTooOld)}
-		}
 		if req.Op == "once" && req.Every != nil {
 			req.Age = time.Since(called).Milliseconds()
 		}

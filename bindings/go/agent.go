@@ -19,6 +19,9 @@ const helloPatience = time.Minute
 // pipeRoom is how many bytes an empty pipe takes without blocking, on any system.
 const pipeRoom = 512
 
+// newestFeature is the last one that agents have gained, so an agent with it has all.
+const newestFeature = "request_sha256"
+
 var errAgentTooOld = errors.New("too old; install the command holdfast of this client's release")
 
 // An agent is one process of "holdfast serve", which cli/serve/protocol.md describes. It has a goroutine that
@@ -96,7 +99,7 @@ func (a *agent) greet(hello request) {
 	defer a.mu.Unlock()
 	a.timer = time.AfterFunc(helloPatience, a.tick)
 	a.send(hello, func(r reply) {
-		if (r.err == nil || isOutage(r.err)) && !slices.Contains(r.Features, "stats") {
+		if (r.err == nil || isOutage(r.err)) && !slices.Contains(r.Features, newestFeature) {
 			r.err = fail("HF_EAGENT", "the agent %s is %w", a.path, errAgentTooOld)
 		}
 		if r.err == nil && mustBeShared && r.Shared == 0 {

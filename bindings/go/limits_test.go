@@ -5,7 +5,6 @@ package holdfast
 import (
 	"bytes"
 	"context"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -21,11 +20,6 @@ func TestARequestMayHaveAnySize(t *testing.T) {
 	if runs != 1 {
 		t.Fatalf("the work has run %d times", runs)
 	}
-
-	isDigest := func(feature string) bool { return feature == "request_sha256" }
-	s.agent.greeting.Features = slices.DeleteFunc(s.agent.greeting.Features, isDigest)
-	expect(t, errOf(s.Once(ctx, "old agent", work, Request(body), Keep(time.Hour))), ErrAgent)
-	must(s.Once(ctx, "old agent", work, Keep(time.Hour)))
 }
 
 func TestOversizeNamesAreRefusedBeforeTheStoreIsAsked(t *testing.T) {

@@ -352,7 +352,7 @@ func TestAnAgentThatReadsNothingBlocksNoCaller(t *testing.T) {
 
 func TestThePinIsNeededAndOutlastsItsAgent(t *testing.T) {
 	s, pin := newScript(t), filepath.Join(t.TempDir(), "pin")
-	hello := fmt.Sprintf(`"status":"HF_OK","features":["stats"],"watchdog":200,"pin":%q`, pin)
+	hello := fmt.Sprintf(`"status":"HF_OK","features":["request_sha256"],"watchdog":200,"pin":%q`, pin)
 	locked := s.beginLock(ctx)
 	s.answer("hello", hello)
 	expect(t, errOf(locked()), ErrRefused)

@@ -16,7 +16,7 @@ import (
 
 // The times of a script are hours, so that no timer fires by itself. A test moves a grant's time, and calls tick.
 const (
-	scriptedHello = `"status":"HF_OK","features":["stats"],"watchdog":36e6`
+	scriptedHello = `"status":"HF_OK","features":["request_sha256"],"watchdog":36e6`
 	granted       = `"status":"HF_OK","valid":36e6,"margin":36e5`
 	grantedLate   = `"status":"HF_OK","valid":144e5,"margin":36e5`
 	answerOK      = `"status":"HF_OK"`

@@ -68,26 +68,12 @@ test('a file is refused if a shared store is demanded', notOnWindows('Windows ha
 
 test('an agent that is too old is refused at the hello', notOnWindows('Windows has no sh'), async (t) => {
   const tooOld = { code: 'HF_EAGENT', message: /agent sh is too old; install the agent of this client's release/ };
-  for (const edit of ['s/"features":/"unknown":/', 's/"stats"/"unknown"/']) {
+  for (const edit of ['s/"features":/"unknown":/', 's/"request_sha256"/"unknown"/']) {
     await assert.rejects(openThrough(`'${AGENT}' serve | sed -u '${edit}'`, 'memory:'), tooOld);
   }
   t.after(() => (process.env.HOLDFAST_AGENT = AGENT));
-  process.env.HOLDFAST_AGENT = agentOf(`'${AGENT}' serve | sed -u 's/"stats"/"unknown"/'`);
+  process.env.HOLDFAST_AGENT = agentOf(`'${AGENT}' serve | sed -u 's/"request_sha256"/"unknown"/'`);
   const store = await open('memory:', { lazy: true });
   await assert.rejects(store.lock('a', { wait: Infinity }), tooOld);
   await assert.rejects(store.lead('a', assert.fail), tooOld);
 });
-
-test(
-  'an agent without request_sha256 fails only a call with a request',
-  notOnWindows('Windows has no sh'),
-  async () => {
-    const store = await openThrough(`'${AGENT}' serve | sed -u 's/"request_sha256"/"unknown"/'`, 'memory:');
-    await assert.rejects(store.once('a', assert.fail, { keep: 60_000, request: '' }), {
-      code: 'HF_EAGENT',
-      message: /too old/,
-    });
-    assert.equal(await store.once('a', () => 1, { keep: 60_000 }), 1);
-    store.close();
-  },
-);

@@ -60,7 +60,7 @@ class Script {
   }
 
   greet(members) {
-    return this.answer('hello', { features: ['stats'], watchdog: 10 * HOUR, ...members });
+    return this.answer('hello', { features: ['request_sha256'], watchdog: 10 * HOUR, ...members });
   }
 
   /** Fails if the client has sent a further request. It resolves when the client has taken all replies so far. */

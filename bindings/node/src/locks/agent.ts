@@ -258,8 +258,9 @@ export class Agent {
   }
 }
 
+/** An agent with the newest feature has all. */
 function refuseOldAgent({ features }: Reply, { argv: [command] }: Launch): Reply | undefined {
-  if (features?.includes('stats')) return undefined;
+  if (features?.includes('request_sha256')) return undefined;
   return failure('HF_EAGENT', `the agent ${command} is too old; install the agent of this client's release`);
 }
 

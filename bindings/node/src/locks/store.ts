@@ -363,7 +363,6 @@ export class Store {
   async #keepAsking(kind: Kind, names: string[], options: AcquireOptions, called: number): Promise<Grant | Reply> {
     let wait = this.#link.hello ? options.wait : await this.#link.connect(options);
     if (wait === Infinity) wait = undefined;
-    if (options.request_sha256 && !this.#link.hello?.features?.includes('request_sha256')) throw agentTooOld();
     let hasRestarted = false;
     for (;;) {
       const began = monotonicNow();
@@ -406,11 +405,6 @@ export class Store {
     }
     return this.#link.hello[member];
   }
-}
-
-function agentTooOld(): HoldfastError {
-  const remedy = "install the agent of this client's release";
-  return new HoldfastError('HF_EAGENT', `the agent is too old for the option request; ${remedy}`);
 }
 
 /** The agent checks the options that it gets. */
