@@ -160,11 +160,11 @@ def test_only_the_owner_can_complete_the_schema(bank):
 @only("psycopg-django", "mysqldb-django")
 def test_a_migration_counts_only_when_the_schema_is_current(bank):
     with scratch(bank) as admin:
-        call_command("migrate", "holdfast", "0011", database=admin.db.alias, verbosity=0)
+        call_command("migrate", "holdfast", "0001", database=admin.db.alias, verbosity=0)
         drop(admin, ROUTINES[admin.dialect]["lock_in"])
         with as_application(admin, "SELECT, INSERT, EXECUTE") as application:
             with asks_for_installation(application):
                 call_command("migrate", database=application.db.alias, verbosity=0)
-            assert len(MigrationRecorder(application.db).applied_migrations()) == 11
+            assert ("holdfast", "0014_snapshots") not in MigrationRecorder(application.db).applied_migrations()
             holdfast.install_guards(admin.db)
             call_command("migrate", database=application.db.alias, verbosity=0)

@@ -15,6 +15,9 @@ from alembic.autogenerate import compare_metadata
 from alembic.migration import MigrationContext
 from alembic.operations import Operations
 from django.core.management import call_command
+from django.db.migrations import Migration
+from django.db.migrations.loader import MigrationLoader
+from django.db.migrations.recorder import MigrationRecorder
 from django.db.migrations.state import ModelState, ProjectState
 from django.db.models import IntegerField
 from servers import TIMEOUT, environment, write_recipes
@@ -61,13 +64,42 @@ def test_alembic_installs_the_guards_and_keeps_all_tables(bank, name):
         assert [change[1].name for change in changes] == ["holdfast_of_the_user"]
 
 
+RELEASED_MIGRATIONS = """
+    0001_guards 0002_join 0003_open_and_close 0004_protected_tables 0005_take_over 0006_lasting_rules 0007_short_turns
+    0008_transaction_lock 0009_bound_rules 0010_enter_leave 0011_restore_message 0012_begin_work 0013_safe_defaults
+""".split()  # noqa: SIM905
+
+
 @only("psycopg-django")
-def test_the_last_migration_upgrades_the_schema(bank):
-    with closing(Bank("psycopg-django", new_database(bank))) as new:
-        call_command("migrate", "holdfast", "0011", database=new.db.alias, verbosity=0)
-        new.outside("DROP FUNCTION holdfast_protect")
-        call_command("migrate", database=new.db.alias, verbosity=0)
-        assert new.outside("SELECT to_regproc('holdfast_protect')")
+def test_a_database_that_any_release_has_migrated_is_upgraded(bank):
+    with closing(Bank("psycopg-django", new_database(bank))) as old:
+        holdfast.install_guards(old.db)
+        recorder = MigrationRecorder(old.db)
+        for count in 1, 2, 3, 4, 6, 8, 10, 13:  # the releases from 0.2.0 to 0.10.0
+            for migration in RELEASED_MIGRATIONS[:count]:
+                recorder.record_applied("holdfast", migration)
+            old.outside("DROP FUNCTION holdfast_protect")
+            call_command("migrate", database=old.db.alias, verbosity=0)
+            assert old.outside("SELECT to_regproc('holdfast_protect')")
+            call_command("migrate", "holdfast", database=old.db.alias, check_unapplied=True, verbosity=0)
+            recorder.migration_qs.filter(app="holdfast").delete()
+
+
+@only("sqlite3-django")
+def test_a_migration_may_depend_on_one_of_the_last_release(bank, monkeypatch):
+    load = MigrationLoader.load_disk
+
+    def load_with_own(loader):
+        load(loader)
+        own = loader.disk_migrations["shop", "0001"] = Migration("0001", "shop")
+        own.dependencies = [("holdfast", "0013_safe_defaults")]
+
+    monkeypatch.setattr(MigrationLoader, "load_disk", load_with_own)
+    with closing(Bank("sqlite3-django", new_database(bank))) as old:
+        for migration in [*(("holdfast", each) for each in RELEASED_MIGRATIONS), ("shop", "0001")]:
+            MigrationRecorder(old.db).record_applied(*migration)
+        call_command("migrate", database=old.db.alias, verbosity=0)
+        assert old.outside("SELECT count(*) FROM holdfast_done") == 0
 
 
 def offline_script(dialect):

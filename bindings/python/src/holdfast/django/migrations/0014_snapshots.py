@@ -5,4 +5,4 @@ from .._installation import Installation
 
 
 class Migration(Installation):
-    dependencies = (("holdfast", "0013_safe_defaults"),)
+    dependencies = (("holdfast", "0001_squashed_0013"),)

@@ -1,8 +1,0 @@
-# SPDX-License-Identifier: MIT
-"""Creates the guards."""
-
-from .._installation import Installation
-
-
-class Migration(Installation):
-    dependencies = ()
