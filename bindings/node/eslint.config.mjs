@@ -22,5 +22,6 @@ export default [
   js.configs.recommended,
   ...ts.configs.recommended,
   { languageOptions: { globals }, rules: { 'max-len': ['error', 120] } },
+  { rules: { '@typescript-eslint/no-unused-vars': ['error', { ignoreUsingDeclarations: true }] } },
   ...LAYERS,
 ];

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MIT
 /** Shares the time of the option `wait` among all waits of one call. Times are in milliseconds. */
+import { atExit } from './disposal';
 import { HoldfastError } from './error';
 import { monotonicNow } from './instant';
 
@@ -32,21 +33,15 @@ export class Limit {
   /** Runs work, whose time is no wait. */
   async excluding<T>(work: () => Promise<T>): Promise<T> {
     const began = monotonicNow();
-    try {
-      return await work();
-    } finally {
-      this.#end += monotonicNow() - began;
-    }
+    using _end = atExit(() => (this.#end += monotonicNow() - began));
+    return await work();
   }
 
   /** Runs the rest of a wait in the database, so that a call without a limit does not get the default twice. */
   async continuing<T>(began: number, rest: () => Promise<T>): Promise<T> {
     this.#default = Math.max(Math.ceil(DEFAULT_WAIT - (monotonicNow() - began)), 0);
-    try {
-      return await rest();
-    } finally {
-      this.#default = DEFAULT_WAIT;
-    }
+    using _end = atExit(() => (this.#default = DEFAULT_WAIT));
+    return await rest();
   }
 
   /** Leaves time for the rollback of a holder that take-over has just ended. */

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 /** The loop of `Store.lead()`: stand by, lead, and after a loss stand by again. */
 import { withCauses } from '../causes';
+import { atExit } from '../disposal';
 import { hasCode, HoldfastError } from '../error';
 import { listNames } from '../names';
 import { checkSignal, onAbort } from '../signals';
@@ -38,18 +39,15 @@ export class Leader {
 
   async run(): Promise<void> {
     const stop = (reason: unknown) => this.#stop.abort(reason);
-    const subscriptions = [onAbort(this.#link.closing, stop), onAbort(this.#options.signal, stop)];
+    using _onClose = atExit(onAbort(this.#link.closing, stop));
+    using _onSignal = atExit(onAbort(this.#options.signal, stop));
     const keepAlive = startTimer(TIMER_MAX, () => keepAlive.refresh()); // the work may await nothing but its signal
-    try {
-      while (!this.#stop.signal.aborted) {
-        const setback = await this.#serveOneTerm();
-        if (!setback) return;
-        this.#report(setback.error);
-        await this.#backOff();
-      }
-    } finally {
-      stopTimer(keepAlive);
-      for (const unsubscribe of subscriptions) unsubscribe();
+    using _timer = atExit(() => stopTimer(keepAlive));
+    while (!this.#stop.signal.aborted) {
+      const setback = await this.#serveOneTerm();
+      if (!setback) return;
+      this.#report(setback.error);
+      await this.#backOff();
     }
   }
 

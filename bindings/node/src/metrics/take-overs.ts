@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 /** Counts and logs the take-overs that a server reports to this program. */
 import type { EventEmitter } from 'node:events';
+import { atExit } from '../disposal';
 import { hasMethod, type Session } from '../drivers/session';
 import { listNames } from '../names';
 import { messageOf } from '../sql/refusals';
@@ -27,9 +28,9 @@ export function countTakeOver({ meter, names }: Waiter, report: string): void {
   process.emitWarning(`${report}; this program was waiting for ${listNames(names)}`, 'HoldfastWarning');
 }
 
-/** Listens for PostgreSQL's warning until the returned function is called. Only a connection of pg emits it. */
-export function watchTakeOvers(session: Session, waiter: Waiter): () => void {
-  if (session.dialect !== 'postgresql') return () => {};
+/** Listens for PostgreSQL's warning until the disposal. Only a connection of pg emits it. */
+export function watchTakeOvers(session: Session, waiter: Waiter): Disposable | undefined {
+  if (session.dialect !== 'postgresql') return undefined;
   const onNotice = (notice: object): void => {
     if (!seen.has(notice)) noteTakeOver(waiter, messageOf(notice));
     seen.add(notice);
@@ -39,9 +40,9 @@ export function watchTakeOvers(session: Session, waiter: Waiter): () => void {
   const client = session.client?.();
   if (!hasMethod(client, 'then')) {
     const emitter = listen(client);
-    return () => emitter?.off('notice', onNotice);
+    return atExit(() => emitter?.off('notice', onNotice));
   }
   // Knex gives a promise, which rejects if the transaction has ended. The caller's own statement reports that.
   const listening = (client as Promise<unknown>).then(listen, () => undefined);
-  return () => void listening.then((emitter) => emitter?.off('notice', onNotice));
+  return atExit(() => listening.then((emitter) => emitter?.off('notice', onNotice)));
 }

@@ -208,7 +208,7 @@ export class Attempt {
 
   /** PostgreSQL reports a take-over in a warning, and MySQL in the error that asks for a new transaction. */
   async #open({ session, reload }: Opened, scope: OuterScope): Promise<Buffer | undefined> {
-    const stopWatching = watchTakeOvers(session, this.#waiter);
+    using _watch = watchTakeOvers(session, this.#waiter);
     try {
       const { stamps, limit } = this.#terms;
       const [take, giveUp] = [() => scope.open(), () => scope.abandon(false)];
@@ -217,8 +217,6 @@ export class Attempt {
       const hasTakenOver = session.dialect === 'mysql' && noteTakeOver(this.#waiter, messageOf(error));
       if (hasTakenOver) this.#terms.limit.allowForTakeOver();
       throw error;
-    } finally {
-      stopWatching();
     }
   }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MIT
 /** The transaction function that pg, mysql2 and mariadb lack. */
+import { asMember } from '../disposal';
 import { close } from '../drivers/connection';
 import { isRollback } from '../drivers/drivers';
 import { sessionOf } from '../drivers/recognise';
@@ -65,13 +66,9 @@ export async function transactOnConnection(connection: object, body: Body): Prom
   if (isBusy(session)) {
     throw new HoldfastError('HF_ETRANSACTION', 'a connection can run only one transaction at a time; pass a pool');
   }
-  busy.add(session.identity);
-  try {
-    await checkNoTransaction(session);
-    return await new DriverTransaction(connection as Connection).run(body);
-  } finally {
-    busy.delete(session.identity);
-  }
+  using _running = asMember(busy, session.identity);
+  await checkNoTransaction(session);
+  return await new DriverTransaction(connection as Connection).run(body);
 }
 
 export async function transactOnPool(pool: object, body: Body): Promise<unknown> {

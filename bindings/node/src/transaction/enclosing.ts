@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MIT
 /** What a `lockIn()` knows about the `transaction()` in whose work it runs. */
+import { atExit } from '../disposal';
 import type { Session } from '../drivers/session';
 import type { Transactor } from './begin';
 import type { Overlap } from './overlap';
@@ -21,9 +22,6 @@ export function enclosingOf(session: Session): Enclosing | undefined {
 
 export async function enclose<T>(session: Session, outer: Enclosing, work: () => Promise<T>): Promise<T> {
   running.set(session.identity, outer);
-  try {
-    return await work();
-  } finally {
-    running.delete(session.identity);
-  }
+  using _end = atExit(() => running.delete(session.identity));
+  return await work();
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 /** The guard and once, in a transaction that the application has begun and will commit. */
 import { checkJsonOption, type JsonOption, type Result } from '../as-json';
+import { asMember } from '../disposal';
 import { surviveEnd } from '../drivers/connection';
 import { transactionOf } from '../drivers/recognise';
 import type { Session } from '../drivers/session';
@@ -65,7 +66,7 @@ export async function guard(
   checkRefreshOption(options);
   refuseResultCache(session, options);
   const [reload, limit] = [new Reload(session, options), new Limit()];
-  const stopWatching = watchTakeOvers(session, waiter);
+  using _watch = watchTakeOvers(session, waiter);
   surviveEnd(session);
   try {
     const take = () => (session.kind === 'driver' ? join(session, stamps) : guardInScope(session, stamps, limit));
@@ -76,8 +77,6 @@ export async function guard(
     if (hasSqlState(error, '45205')) await endSilentLater(session, stamps, waiter);
     countRefusal(waiter.meter, error);
     throw error;
-  } finally {
-    stopWatching();
   }
 }
 
@@ -151,14 +150,10 @@ export async function onceIn(
   if (inOnce.has(session.identity)) {
     throw new HoldfastError('HF_ETRANSACTION', 'a connection can run only one onceIn() at a time');
   }
-  inOnce.add(session.identity);
+  using _running = asMember(inOnce, session.identity);
   surviveEnd(session);
-  try {
-    await session.orm?.flush(); // earlier writes must not be rolled back with the work
-    return await runOnce(session, terms, work, options);
-  } finally {
-    inOnce.delete(session.identity);
-  }
+  await session.orm?.flush(); // earlier writes must not be rolled back with the work
+  return await runOnce(session, terms, work, options);
 }
 
 async function runOnce(
@@ -168,19 +163,18 @@ async function runOnce(
   options: Options,
 ): Promise<unknown> {
   const meter = meterAtHand();
-  const stopWatching = watchTakeOvers(session, { meter, names: [mark.key] });
+  using watch = watchTakeOvers(session, { meter, names: [mark.key] });
   const scope = new OnceScope(session, mark, limit);
   let hasOpened = false;
   try {
     return await runPart(session, scope, async (earlier) => {
       hasOpened = true;
-      stopWatching();
+      watch?.[Symbol.dispose]();
       if (!earlier) return workAndClose(session, scope, work, options);
       meter.countTransaction('repeated');
       return decodeResult(earlier, options.json);
     });
   } catch (error) {
-    stopWatching();
     if (!hasOpened) countRefusal(meter, error);
     throw error;
   }

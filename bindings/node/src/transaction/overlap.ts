@@ -4,6 +4,7 @@
  * statement by itself, also one that the work of an overlapping call has already queued.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { asMember } from '../disposal';
 import { codeOf, translateConflict } from '../sql/refusals';
 
 interface Call {
@@ -29,14 +30,12 @@ export class Overlap {
   /** Runs a whole call, which must pass its work through `work()`. */
   async call<T>(body: () => Promise<T>): Promise<T> {
     const call: Call = { isWorking: false };
-    this.#running.add(call);
+    using _running = asMember(this.#running, call);
     try {
       return await (call.ending = lineage.run([call, ...(lineage.getStore() ?? [])], body));
     } catch (error) {
       this.hasStrayWrites ||= codeOf(error) === 'LK010';
       throw error;
-    } finally {
-      this.#running.delete(call);
     }
   }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MIT
 /** Makes an ORM read under a transaction lock, and write while it has the permission. */
+import { asMember } from '../../disposal';
 import type { Session } from '../../drivers/session';
 import { Reload } from '../reload';
 import type { Terms } from './terms';
@@ -32,14 +33,10 @@ export class FreshCache {
     if (lockOnly) return work?.();
     if (isReentry) await orm.flush();
     if (!work) return undefined;
-    this.#calls.add(this);
-    try {
-      const result = await work();
-      await orm.flush();
-      return result;
-    } finally {
-      this.#calls.delete(this);
-    }
+    using _running = asMember(this.#calls, this);
+    const result = await work();
+    await orm.flush();
+    return result;
   }
 
   #isReentry(): boolean {

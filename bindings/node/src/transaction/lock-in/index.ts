@@ -91,7 +91,7 @@ async function lockAround(
   reload: Reload,
   work: () => Promise<unknown>,
 ): Promise<unknown> {
-  const turn = new Turn(session);
+  using turn = new Turn(session);
   try {
     const held = await counted(terms, () => turn.take(() => lock(session, terms, reload)));
     const result = await turn.work(work).catch(async (error) => {
@@ -103,8 +103,6 @@ async function lockAround(
     return result;
   } catch (error) {
     return await turn.fail(error);
-  } finally {
-    turn.leave();
   }
 }
 
@@ -122,7 +120,7 @@ async function counted({ meter, names }: Terms, lock: () => Promise<Held>): Prom
 }
 
 async function lock(session: Session, terms: Terms, reload: Reload): Promise<Held> {
-  const stopWatching = watchTakeOvers(session, terms);
+  using _watch = watchTakeOvers(session, terms);
   try {
     if (hasLibraryEnded(session)) throw noTransaction();
     const take = () => (session.dialect === 'mysql' ? lockOnMysql(session, terms) : lockOnPostgresql(session, terms));
@@ -134,7 +132,5 @@ async function lock(session: Session, terms: Terms, reload: Reload): Promise<Hel
     throw new HoldfastError(error.code, `cannot lock ${listNames(terms.names)}: ${error.message}`, {
       cause: error.cause,
     });
-  } finally {
-    stopWatching();
   }
 }

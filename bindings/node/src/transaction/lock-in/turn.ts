@@ -48,7 +48,7 @@ export class Turn {
     return work();
   }
 
-  leave(): void {
+  [Symbol.dispose](): void {
     this.#queue.running.delete(this);
     this.#ending.resolve();
   }
@@ -58,7 +58,7 @@ export class Turn {
    * sees to that itself.
    */
   async fail(error: unknown): Promise<never> {
-    this.leave();
+    this[Symbol.dispose]();
     if (this.session.dialect !== 'mysql') throw error;
     const awaitsSiblings = this.#siblings().length > 0 && !enclosingOf(this.session);
     const [isRefusedWrite, isLoss] = [codeOf(error) === READ_ONLY, hasCode(error, 'HF_ETRANSACTION')];
