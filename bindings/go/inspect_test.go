@@ -71,10 +71,10 @@ func TestNoVerbPrintsAPassword(t *testing.T) {
 	}
 }
 
-func TestAnAgentWithoutStatsIsRefusedForGood(t *testing.T) {
+func TestAnOldAgentIsRefusedForGood(t *testing.T) {
 	skipOnWindows(t, "Windows has no sh")
 	script := filepath.Join(t.TempDir(), "agent")
-	command := "#!/bin/sh\n'" + strings.Join(agentCommand(), "' '") + `' | sed -u 's/"stats"/"other"/'`
+	command := "#!/bin/sh\n'" + strings.Join(agentCommand(), "' '") + `' | sed -u 's/"request_sha256"/"other"/'`
 	expect(t, os.WriteFile(script, []byte(command), 0o700), nil)
 	down := startProxy(t, "tcp", "")
 	down.setDown(true)
