@@ -2,6 +2,7 @@
 /* See host_list.h. */
 #include "base/url/host_list.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -122,4 +123,10 @@ void hf__host_list_free(hf__host_port *hosts, size_t count)
         free(hosts[i].port);
     }
     free(hosts);
+}
+
+void hf__host_text(const hf__host_port *host, char text[HF__HOST_TEXT_SIZE])
+{
+    snprintf(text, HF__HOST_TEXT_SIZE, strchr(host->name, ':') != nullptr ? "[%.255s]:%s" : "%.255s:%s", host->name,
+             host->port);
 }

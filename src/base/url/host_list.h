@@ -24,4 +24,9 @@ int  hf__host_list_parse(hf__host_port **hosts, size_t *count, const char *list,
                          hf_error *err);
 void hf__host_list_free(hf__host_port *hosts, size_t count);
 
+constexpr size_t HF__HOST_TEXT_SIZE = 272;
+
+/* Writes "host:port", as in a URL. */
+void hf__host_text(const hf__host_port *host, char text[HF__HOST_TEXT_SIZE]);
+
 #endif

@@ -1,7 +1,7 @@
 # The etcd store. It speaks gRPC, and libnghttp2 provides HTTP/2. Each folder uses only the folders listed before it.
 target_sources(holdfast_objects PRIVATE protocol/config.c protocol/cursor.c protocol/layout.c protocol/protobuf.c
                                         protocol/queue.c protocol/txn.c)
-target_sources(holdfast_objects PRIVATE net/channel.c net/connection.c net/http.c net/errors.c net/grpc.c net/race.c)
+target_sources(holdfast_objects PRIVATE net/channel.c net/http.c net/errors.c net/grpc.c)
 target_sources(holdfast_objects PRIVATE session/claim.c session/deletes.c session/lease.c
                                         session/operation.c session/overdue.c session/session.c session/timer.c
                                         session/watches.c)

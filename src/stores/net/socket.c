@@ -3,9 +3,11 @@
 #include "stores/net/socket.h"
 
 #include <errno.h>
+#include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
+#include <string.h>
 
 #include "base/os/poll.h"
 #include "base/os/socket.h"
@@ -19,14 +21,22 @@
 
 #define ACK_TIMEOUT_MIN_MS 300 /* a peer acknowledges data within 200 ms plus a round trip */
 
-int hf__socket_connect(const struct sockaddr *address, socklen_t len)
+hf__address hf__address_of(const hf__host_port *host, const struct addrinfo *found)
 {
-    int fd = hf__os_socket(address->sa_family);
+    hf__address address = {.host = host, .len = found->ai_addrlen};
+
+    memcpy(&address.socket, found->ai_addr, found->ai_addrlen);
+    return address;
+}
+
+int hf__socket_connect(const hf__address *address)
+{
+    int fd = hf__os_socket(address->socket.ss_family);
     int result;
 
     if (fd < 0)
         return -errno;
-    if (hf__os_connect(fd, address, len) == 0)
+    if (hf__os_connect(fd, (const struct sockaddr *)&address->socket, address->len) == 0)
         return fd;
     result = errno;
     hf__os_close_socket(fd);

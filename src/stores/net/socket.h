@@ -15,11 +15,22 @@
 #include <sys/socket.h>
 
 #include "base/os/socket_io.h"
+#include "base/url/host_list.h"
 
 #define HF__SOCKET_SLICE_MS HF__OS_RECEIVE_WAIT_MS
 
+struct addrinfo;
+
+typedef struct hf__address {
+    const hf__host_port    *host; /* whose address it is; nullptr for a Unix socket */
+    struct sockaddr_storage socket;
+    socklen_t               len;
+} hf__address;
+
+hf__address hf__address_of(const hf__host_port *host, const struct addrinfo *found);
+
 /* Starts to connect. Returns the descriptor or a negative errno. -EAGAIN means that a Unix socket's backlog is full. */
-int hf__socket_connect(const struct sockaddr *address, socklen_t len);
+int hf__socket_connect(const hf__address *address);
 
 /* Whether this errno means that the process has run out of descriptors or memory. */
 bool hf__socket_is_exhausted(int error);

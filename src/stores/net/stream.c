@@ -8,6 +8,7 @@
 #include <sys/param.h>
 
 #include "base/array.h"
+#include "base/error.h"
 #include "stores/net/socket.h"
 
 #define OUT_MIN 4096
@@ -21,6 +22,23 @@ void hf__stream_close(hf__stream *stream)
     if (stream->out != NULL)
         explicit_bzero(stream->out, stream->out_capacity);
     free(stream->out);
+}
+
+int hf__stream_fail(const hf__stream *stream, int failure, hf_error *err)
+{
+    const char *kind = stream->kind, *address = stream->address;
+
+    switch (failure) {
+    case HF__STREAM_END:
+        return hf__fail(err, HF_EUNREACHABLE, "%s %s closed the connection", kind, address);
+    case HF__STREAM_NO_MEMORY:
+    case HF__STREAM_NOT_TAKEN:
+        return hf__fail(err, HF_EEXHAUSTED, "out of memory for the connection to %s %s", kind, address);
+    case HF__STREAM_REFUSED:
+        return HF_EREFUSED;
+    default:
+        return hf__fail_sys(err, HF_EUNREACHABLE, -failure, "lost the connection to %s %s", kind, address);
+    }
 }
 
 /* ---- writing ---- */
@@ -119,8 +137,7 @@ static int receive_chunk(hf__stream *stream, int64_t until_us)
     return (int)got;
 }
 
-int hf__stream_receive(hf__stream *stream, int64_t until_us, hf__stream_sink *sink, void *arg, const char *peer,
-                       hf_error *err)
+int hf__stream_receive(hf__stream *stream, int64_t until_us, hf__stream_sink *sink, void *arg, hf_error *err)
 {
     int     got = receive_chunk(stream, until_us);
     int64_t len;
@@ -130,7 +147,7 @@ int hf__stream_receive(hf__stream *stream, int64_t until_us, hf__stream_sink *si
     if (stream->tls == NULL)
         return sink(arg, stream->in, (size_t)got) ? got : HF__STREAM_NOT_TAKEN;
     /* poll() would not report what stays in the TLS layer. */
-    while ((len = hf__tls_read(stream->tls, stream->in, sizeof stream->in, peer, err)) > 0)
+    while ((len = hf__tls_read(stream->tls, stream->in, sizeof stream->in, stream->address, err)) > 0)
         if (!sink(arg, stream->in, (size_t)len))
             return HF__STREAM_NOT_TAKEN;
     if (len == HF__TLS_END)
@@ -140,14 +157,14 @@ int hf__stream_receive(hf__stream *stream, int64_t until_us, hf__stream_sink *si
 
 /* ---- the TLS handshake ---- */
 
-int hf__stream_secure(hf__stream *stream, const char *peer, hf_error *err)
+int hf__stream_secure(hf__stream *stream, hf_error *err)
 {
     int got = receive_chunk(stream, 0), done;
 
     if (got < 0)
         return got;
     stream->has_answered = stream->has_answered || got > 0;
-    done = hf__tls_handshake(stream->tls, peer, err);
+    done = hf__tls_handshake(stream->tls, stream->address, err);
     if (done == 0)
         return hf__stream_flush(stream);
     return done < 0 ? HF__STREAM_REFUSED : 1;

@@ -4,7 +4,7 @@
  * a read side (receive). Each side allows one thread at a time, and one thread may write while another reads. Securing
  * and closing need both sides.
  *
- * A failure is a negative errno of the socket or an hf__stream_failure. Each store puts it into its own words.
+ * A failure is a negative errno of the socket or an hf__stream_failure. hf__stream_fail() puts it into words.
  */
 #ifndef HF_TRANSPORT_STREAM_H
 #define HF_TRANSPORT_STREAM_H
@@ -27,21 +27,25 @@ enum hf__stream_failure {
 
 /* Starts zeroed. The owner sets `fd` and `tls`, and hf__stream_close() frees both. */
 typedef struct hf__stream {
-    int      fd;           /* negative: none */
-    hf__tls *tls;          /* NULL: plaintext */
-    bool     has_answered; /* a part of the peer's TLS handshake has arrived */
-    char    *out;          /* as it goes to the socket */
-    size_t   out_from, out_len, out_capacity;
-    char     in[HF__STREAM_CHUNK]; /* used only within a call */
+    int         fd;           /* negative: none */
+    hf__tls    *tls;          /* NULL: plaintext */
+    const char *kind;         /* messages name the peer by this and its address: "the Redis server", "etcd at" */
+    char        address[400]; /* "host:port", "host:port (numeric address)" or the path of a socket */
+    bool        has_answered; /* a part of the peer's TLS handshake has arrived */
+    char       *out;          /* as it goes to the socket */
+    size_t      out_from, out_len, out_capacity;
+    char        in[HF__STREAM_CHUNK]; /* used only within a call */
 } hf__stream;
 
 /* Wipes the output, which may hold a password. */
 void hf__stream_close(hf__stream *stream);
 
+/* Explains a failure, and returns its status. For HF__STREAM_REFUSED, TLS has filled in `err` already. */
+int hf__stream_fail(const hf__stream *stream, int failure, hf_error *err);
+
 /* Advances the TLS handshake without blocking. Returns 1 when it is done, 0 if it must be called again after one of
- * hf__stream_events(), or a failure. The handshake's last message, or the alert after a refusal, awaits the next flush.
- * `peer` is the name in error messages. */
-int hf__stream_secure(hf__stream *stream, const char *peer, hf_error *err);
+ * hf__stream_events(), or a failure. Its last message, or the alert after a refusal, awaits the next flush. */
+int hf__stream_secure(hf__stream *stream, hf_error *err);
 
 /* Copies the bytes for sending. Returns false, with nothing queued, if out of memory or if TLS has failed. */
 bool hf__stream_queue(hf__stream *stream, const void *bytes, size_t len);
@@ -59,7 +63,6 @@ typedef bool hf__stream_sink(void *arg, const char *bytes, size_t len);
 
 /* Receives once, waiting as hf__socket_receive() does. The sink gets all that can be decrypted, even if a failure
  * follows it. Returns the number of bytes that have left the socket, possibly 0, or a failure. */
-int hf__stream_receive(hf__stream *stream, int64_t until_us, hf__stream_sink *sink, void *arg, const char *peer,
-                       hf_error *err);
+int hf__stream_receive(hf__stream *stream, int64_t until_us, hf__stream_sink *sink, void *arg, hf_error *err);
 
 #endif

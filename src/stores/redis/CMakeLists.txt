@@ -2,8 +2,7 @@
 # Each folder uses only the folders listed before it.
 target_sources(holdfast_objects PRIVATE protocol/census.c protocol/config.c protocol/info.c protocol/layout.c
                                         protocol/reader.c protocol/reason.c protocol/reply.c protocol/resp.c)
-target_sources(holdfast_objects PRIVATE net/addresses.c net/connection.c net/endpoint.c net/handshake.c net/reconnect.c
-                                        net/unsafe.c)
+target_sources(holdfast_objects PRIVATE net/connection.c net/endpoint.c net/handshake.c net/reconnect.c net/unsafe.c)
 target_sources(holdfast_objects PRIVATE connection/client_info.c connection/errors.c
                                         connection/group.c connection/lending.c
                                         connection/multiplexer.c connection/multiplexer_io.c

@@ -15,7 +15,7 @@ target_sources(
   session/call.c session/claim.c session/cleanup.c session/connect.c session/events.c session/expiry.c session/io.c
   session/operation.c session/revocation.c session/session.c session/session_validity.c session/state.c
   session/watch.c session/folders.c
-  net/connection.c net/dial.c net/hosts.c net/probe.c
+  net/connection.c net/hosts.c net/probe.c
   protocol/codes.c protocol/decode.c protocol/encode.c
   protocol/config.c protocol/mark_data.c protocol/node_data.c protocol/path.c protocol/queue.c)
 target_compile_definitions(holdfast_objects PRIVATE HF_STORE_ZOOKEEPER)

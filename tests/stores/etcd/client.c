@@ -43,6 +43,21 @@ static void bad_urls_are_explained(void **state)
     assert_contains(findings_of(open_url(WAIT_MS, "etcd://127.0.0.1:%d,%s", server_port(), at)), "after 900 s");
 }
 
+/* The open ends long before the silent host has used up its timeout, and closes the connection to it. */
+static void a_silent_host_is_passed(void **state)
+{
+    proxy  *silent = proxy_start(server.address);
+    int     rule = proxy_add(silent, &(proxy_rule){.way = PROXY_UP, .what = PROXY_SWALLOW});
+    int64_t from_ms = now_ms();
+
+    held_mutex(open_url(10 * WAIT_MS, "etcd://127.0.0.1:%d,%s", proxy_port(silent), server.address), "passed");
+    assert_true(now_ms() - from_ms < WAIT_MS);
+    assert_true(proxy_await(silent, rule, 1, WAIT_MS));
+    WAIT_UNTIL(proxy_get_stats(silent).connections == 0);
+    close_all(state);
+    proxy_end(silent);
+}
+
 static void the_folder_is_a_prefix_of_the_keys(void **state)
 {
     hf_client *root = open_quiet();
@@ -308,6 +323,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         CASE(bad_urls_are_explained),
+        CASE(a_silent_host_is_passed),
         CASE(the_folder_is_a_prefix_of_the_keys),
         CASE(a_pair_takes_two_requests_and_a_refusal_one),
         CASE(once_takes_two_requests_and_a_done_name_one),

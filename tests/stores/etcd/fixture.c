@@ -112,14 +112,17 @@ const char *findings_of(hf_client *client)
 
 void raw_send(hf__grpc_stream *stream, const etcd_server *server, const char *method, hf__buffer *request)
 {
-    char              name[] = "127.0.0.1", port[12], path[80];
-    hf__etcd_endpoint endpoint = {.host = &(hf__host_port){name, port}, .stop_fd = -1, .deadline_us = INT64_MAX};
-    hf__grpc         *grpc;
-    hf_error          err;
+    char          name[] = "127.0.0.1", port[12], path[80];
+    hf__dial_plan plan = {.tls = &(hf__tls_config){},
+                          .hosts = &(hf__host_port){name, port},
+                          .count = 1,
+                          .deadline_us = now_us() + WAIT_MS * 1000};
+    hf__grpc     *grpc;
+    hf_error      err;
 
     snprintf(port, sizeof port, "%d", server->port);
     snprintf(path, sizeof path, "/etcdserverpb.%s", method);
-    assert_status_err(HF_OK, hf__grpc_open(&grpc, &endpoint, now_us() + WAIT_MS * 1000, &err), &err);
+    assert_status_err(HF_OK, hf__grpc_open(&grpc, &plan, -1, &err), &err);
     hf__grpc_start(stream, grpc, path, NULL, true);
     hf__grpc_send(stream, request);
     hf__grpc_unref(grpc);

@@ -34,6 +34,7 @@ static void the_chain_and_the_host_are_checked(void **state)
     assert_open_fails(HF_EREFUSED, "not trusted", "etcds://%s?%s", secure.address, tls_query("other", "client"));
     setenv("SSL_CERT_FILE", certs_path("other.pem"), 1); /* the system's bundle is slow to load */
     assert_open_fails(HF_EREFUSED, "not trusted", "etcds://%s", secure.address);
+    assert_open_fails(HF_EUNREACHABLE, "not trusted", "etcds://%s,127.0.0.1:%d", secure.address, server_port());
     assert_open_fails(HF_EREFUSED, "mismatch", "etcds://%s?tls-name=elsewhere.example&%s", secure.address,
                       tls_query("ca", "client"));
     assert_open_fails(HF_EUNREACHABLE, "etcds://", "etcd://%s", secure.address);

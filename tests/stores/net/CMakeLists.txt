@@ -1,1 +1,2 @@
 hf_test(NAME unit-stream SOURCES stream.c INTERNAL)
+hf_test(NAME unit-dialer SOURCES dialer.c INTERNAL)

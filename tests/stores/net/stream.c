@@ -62,10 +62,10 @@ static int open_tls(void **state)
     open_plain(state);
     server_tls = new_server_tls();
     assert_int_equal(hf__tls_new(&stream.tls, &config, "server", NULL), HF_OK);
-    assert_int_equal(hf__stream_secure(&stream, "server", NULL), 0);
+    assert_int_equal(hf__stream_secure(&stream, NULL), 0);
     assert_false(stream.has_answered);
     SSL_accept(server_tls);
-    assert_int_equal(hf__stream_secure(&stream, "server", NULL), 1);
+    assert_int_equal(hf__stream_secure(&stream, NULL), 1);
     assert_true(stream.has_answered);
     assert_int_equal(hf__stream_flush(&stream), 0);
     assert_int_equal(SSL_accept(server_tls), 1);
@@ -106,7 +106,7 @@ static bool collect(void *buffer, const char *bytes, size_t len)
 
 static int receive(void)
 {
-    return hf__stream_receive(&stream, 0, collect, &received, "server", NULL);
+    return hf__stream_receive(&stream, 0, collect, &received, NULL);
 }
 
 static void partial_writes_keep_every_byte_in_order(void **state)

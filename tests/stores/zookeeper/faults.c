@@ -242,7 +242,8 @@ static void the_client_fails_over_from_a_silent_server(void **state)
     proxy_end(second);
 }
 
-/* The order of the servers is random, so the silent ones come first in most rounds. */
+/* The order of the servers is random, so the silent ones come first in most rounds. What they cost does not
+ * grow with the server timeout. */
 static void open_passes_silent_servers(void **state)
 {
     (void)state;
@@ -253,14 +254,54 @@ static void open_passes_silent_servers(void **state)
     net_partition(second);
     snprintf(url, sizeof url, "zookeeper://127.0.0.1:%d,127.0.0.1:%d,127.0.0.1:%d/faults", proxy_port(first),
              proxy_port(second), server.port);
-    for (int i = 0; i < 3; i++) {
+    for (int i = 0; i < 5; i++) {
         hf_client *client;
         hf_error   err;
-        assert_status_err(HF_OK, hf_open(&client, url, HF_CLIENT_OPTIONS(.server_timeout_ms = 4000), &err), &err);
+        int64_t    from_ms = now_ms();
+        assert_status_err(
+            HF_OK,
+            hf_open(&client, url, HF_CLIENT_OPTIONS(.server_timeout_ms = i < 2 ? 4000 : 5 * SERVER_TIMEOUT_MS), &err),
+            &err);
+        assert_true(now_ms() - from_ms < SERVER_TIMEOUT_MS);
         close_client(client);
     }
     proxy_end(first);
     proxy_end(second);
+}
+
+/* A server that resumes a session takes it from the other, so the client would lose the connection that has won. */
+static void a_session_is_resumed_on_one_server_at_a_time(void **)
+{
+    proxy     *ways[] = {start_proxy(server.port), start_proxy(server.port)};
+    int        holds[2];
+    int64_t    accepted[2];
+    hf_client *client;
+    hf_error   err;
+    char       url[200];
+
+    snprintf(url, sizeof url, "zookeeper://127.0.0.1:%d,127.0.0.1:%d/faults?session=60s", proxy_port(ways[0]),
+             proxy_port(ways[1]));
+    assert_status_err(HF_OK, hf_open(&client, url, PATIENT_CLIENT, &err), &err);
+    hf_lock *lock = must_mutex(client, "resumed", NULL);
+    must_acquire(lock, 20000);
+    assert_eventually(proxy_get_stats(ways[0]).connections + proxy_get_stats(ways[1]).connections == 1);
+    size_t used = proxy_get_stats(ways[0]).connections == 0;
+    for (int i = 0; i < 2; i++) {
+        accepted[i] = proxy_get_stats(ways[i]).accepted;
+        holds[i] = proxy_add(ways[i], &(proxy_rule){.way = PROXY_UP, .what = PROXY_HOLD});
+    }
+    proxy_drop(ways[used], PROXY_RST);
+    assert_eventually(proxy_get_stats(ways[0]).accepted > accepted[0] &&
+                      proxy_get_stats(ways[1]).accepted > accepted[1]);
+    sleep_ms(300); /* a second handshake would arrive */
+    assert_int_equal(proxy_hits(ways[0], holds[0]) + proxy_hits(ways[1], holds[1]), 1);
+    net_heal(ways[0]);
+    net_heal(ways[1]);
+    must_release(lock);
+    hf_free(lock);
+    close_client(client);
+    proxy_end(ways[0]);
+    proxy_end(ways[1]);
 }
 
 /* The server has removed the node, so a second request would not find it. */
@@ -758,6 +799,7 @@ int main(void)
         cmocka_unit_test(a_grant_that_cannot_be_renewed_is_removed),
         cmocka_unit_test(the_client_fails_over_from_a_silent_server),
         cmocka_unit_test(open_passes_silent_servers),
+        cmocka_unit_test(a_session_is_resumed_on_one_server_at_a_time),
         cmocka_unit_test(a_release_whose_reply_is_lost_reports_no_loss),
         cmocka_unit_test(pings_keep_an_idle_session_and_its_connection),
         cmocka_unit_test(a_close_with_replies_in_flight_ends_the_session),

@@ -10,13 +10,11 @@
 #include "base/id.h"
 #include "base/time/clock.h"
 #include "stores/etcd/net/errors.h"
-#include "stores/etcd/net/race.h"
 
 #define FIRST_TRY_MAX_MS 2000 /* a request that a dying leader has swallowed is never answered */
 #define SLOW_TRY_FACTOR 3     /* a try may last this many times as long as the slowest recent call */
 #define SLOWEST_DECAY 16      /* each reply takes this fraction off that call's time */
 #define CROWD 8               /* calls at once */
-#define STAGGER_MS 250
 #define STAGGER_DOUBLINGS 3
 #define PAUSE_STEP_MS 20
 #define PAUSE_MAX_MS 200
@@ -225,38 +223,35 @@ static int round_trip(tries *t, hf__grpc_stream *stream, const hf__buffer *reque
     return conclude(t, stream, code, sent_us);
 }
 
-/* A near member without a leader would win every race against a distant one that works. */
-static int64_t stagger_ms(hf__etcd_channel *channel)
+/* A single host gets short tries, because it may be a proxy in front of several members. The stagger grows while no
+ * call succeeds, or else a near member without a leader would win each time against a distant one that works. */
+static hf__dial_plan plan_connect(const tries *t)
 {
-    return MIN(channel->try_ms / 2, STAGGER_MS) << MIN(atomic_load(&channel->fruitless), STAGGER_DOUBLINGS);
-}
+    hf__etcd_channel      *channel = t->channel;
+    const hf__etcd_config *config = channel->config;
+    int64_t reply_ms = MAX(MAX(t->try_ms, expected_ms(channel)), config->host_count > 1 ? channel->timeout_ms : 0);
 
-/* A single host gets short tries, because its name may have further addresses. */
-static hf__etcd_race plan_race(const tries *t)
-{
-    hf__etcd_channel    *channel = t->channel;
-    const hf__etcd_call *call = t->call;
-    int64_t              now_us = hf__now_us(), until_us = try_deadline(t, now_us);
-
-    if (channel->config->host_count > 1)
-        until_us = MAX(until_us, MIN(hf__after_ms(now_us, channel->timeout_ms), call->deadline_us));
-    return (hf__etcd_race){.config = channel->config,
-                           .endpoint = {.stop_fd = channel->stopped.fd,
-                                        .deadline_us = call->deadline_us,
-                                        .patience_ms = call->extensions > 0 ? call->patience_ms : 0},
-                           .until_us = until_us,
-                           .stagger_ms = stagger_ms(channel),
-                           .turn = channel->turn};
+    return (hf__dial_plan){.tls = &config->tls,
+                           .hosts = config->hosts,
+                           .count = config->host_count,
+                           .turn = channel->turn,
+                           .timeout_us = hf__after_ms(0, channel->timeout_ms),
+                           .doublings = MIN(atomic_load(&channel->fruitless), STAGGER_DOUBLINGS),
+                           .connect_ms = reply_ms,
+                           .reply_ms = reply_ms,
+                           .deadline_us = t->call->deadline_us,
+                           .is_deadline_fixed = t->call->extensions == 0};
 }
 
 static int connect_next(tries *t, hf__grpc **grpc)
 {
     hf__etcd_channel *channel = t->channel;
-    hf__etcd_race     race = plan_race(t);
-    int               status = hf__etcd_race_run(&race, grpc, t->call->err);
+    hf__dial_plan     plan = plan_connect(t);
+    int64_t           until_us = MIN(hf__after_ms(hf__now_us(), plan.reply_ms), plan.deadline_us);
+    int               status = hf__grpc_open(grpc, &plan, channel->stopped.fd, t->call->err);
 
-    channel->turn = race.turn + 1;
-    t->refused = status != HF_OK && hf__now_us() < race.until_us;
+    channel->turn = plan.turn + 1;
+    t->refused = status != HF_OK && hf__now_us() < until_us;
     if (status != HF_OK) {
         lengthen_tries(t);
         return status;

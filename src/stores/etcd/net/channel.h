@@ -29,7 +29,7 @@ typedef struct hf__etcd_channel {
     _Atomic int64_t        slowest_us;      /* the time that the slowest recent call took */
     _Atomic int64_t        latest_us;       /* the time that the last call or greeting took */
     hf__fair_mutex         setup;           /* held while connecting and logging in */
-    atomic_size_t          turn;            /* selects the first host of the next connect */
+    atomic_size_t          turn;            /* selects the first address of the next connect (net/dial.h) */
     atomic_uint            fruitless;       /* connections since a call last succeeded */
     atomic_int             calls;           /* in progress */
 

@@ -15,20 +15,24 @@
 #include "base/threads/thread.h"
 #include "base/time/clock.h"
 #include "stores/etcd/protocol/protobuf.h"
+#include "stores/net/dialer.h"
 
 #define PREFIX_SIZE 5 /* of a message: a compression flag, and the length in network order */
 #define INPUT_MAX (256 << 20)
 #define WINDOW_SIZE (16 << 20)
 
 struct hf__grpc {
-    atomic_int          refs;
-    pthread_mutex_t     mutex;
-    hf__etcd_connection connection;
-    nghttp2_session    *session;
-    hf__grpc_stream    *streams; /* by id, oldest first */
-    int64_t             greeting_us;
-    bool                has_settings, has_reader;
-    hf_error            failure; /* its status is HF_OK while the connection works */
+    hf__stream       connection;
+    hf__buffer       plaintext; /* collects the output, so that one TLS record takes all of it */
+    char             authority[HF__HOST_TEXT_SIZE];
+    int              stop_fd;
+    atomic_int       refs;
+    pthread_mutex_t  mutex;
+    nghttp2_session *session;
+    hf__grpc_stream *streams; /* by id, oldest first */
+    int64_t          greeting_us;
+    bool             has_settings, has_reader;
+    hf_error         failure; /* its status is HF_OK while the connection works */
 };
 
 static void consume(hf__buffer *buffer, size_t len)
@@ -149,20 +153,26 @@ static void fail(hf__grpc *grpc, const char *reason)
     if (!has_failed(grpc))
         hf__fail(&grpc->failure, HF_EUNREACHABLE, "the connection to etcd at %s ended: %s", grpc->connection.address,
                  reason);
-    shutdown(grpc->connection.stream.fd, SHUT_RDWR);
+    shutdown(grpc->connection.fd, SHUT_RDWR);
 }
 
 static void flush(hf__grpc *grpc)
 {
+    hf__buffer    *out = &grpc->plaintext;
     const uint8_t *bytes;
     ssize_t        len;
+    int            result = HF__STREAM_NO_MEMORY;
 
     if (has_failed(grpc))
         return;
+    out->len = 0;
     while ((len = nghttp2_session_mem_send(grpc->session, &bytes)) > 0)
-        hf__buffer_add(&grpc->connection.plaintext, bytes, (size_t)len);
-    if (len < 0 || hf__etcd_connection_flush(&grpc->connection, &grpc->failure) != HF_OK ||
-        !nghttp2_session_want_read(grpc->session))
+        hf__buffer_add(out, bytes, (size_t)len);
+    if (!out->failed && hf__stream_queue(&grpc->connection, out->bytes, out->len))
+        result = hf__stream_flush(&grpc->connection);
+    if (result < 0)
+        hf__stream_fail(&grpc->connection, result, &grpc->failure);
+    if (result < 0 || len < 0 || !nghttp2_session_want_read(grpc->session))
         fail(grpc, "HTTP/2 cannot continue");
 }
 
@@ -175,7 +185,9 @@ static bool feed_session(void *session, const char *bytes, size_t len)
 static void read_input(hf__grpc *grpc, int64_t until_us)
 {
     while (!has_failed(grpc)) {
-        int got = hf__etcd_connection_read(&grpc->connection, feed_session, grpc->session, &grpc->failure);
+        int got = hf__stream_receive(&grpc->connection, 0, feed_session, grpc->session, &grpc->failure);
+        if (got < 0 && got != HF__STREAM_NOT_TAKEN)
+            hf__stream_fail(&grpc->connection, got, &grpc->failure);
         if (got < 0)
             fail(grpc, "a reply is malformed or does not fit in memory");
         if (got < HF__STREAM_CHUNK || hf__now_us() >= until_us)
@@ -186,14 +198,15 @@ static void read_input(hf__grpc *grpc, int64_t until_us)
 /* Waits for the socket once. If another thread is the reader, this one only sends. */
 static void exchange(hf__grpc *grpc, int64_t until_us)
 {
-    bool  reads = !grpc->has_reader, running;
-    short events = (short)((reads ? POLLIN : 0) | (hf__stream_has_unsent(&grpc->connection.stream) ? POLLOUT : 0));
+    bool          reads = !grpc->has_reader;
+    short         events = (short)((reads ? POLLIN : 0) | (hf__stream_has_unsent(&grpc->connection) ? POLLOUT : 0));
+    struct pollfd fds[] = {{.fd = grpc->connection.fd, .events = events}, {.fd = grpc->stop_fd, .events = POLLIN}};
 
     grpc->has_reader = true;
     pthread_mutex_unlock(&grpc->mutex);
-    running = hf__etcd_connection_wait(&grpc->connection, events, until_us);
+    poll(fds, 2, (int)MIN(hf__ms_until(until_us, hf__now_us()), HF_WAIT_SLICE_MS) + 1);
     pthread_mutex_lock(&grpc->mutex);
-    if (!running)
+    if (fds[1].revents != 0)
         fail(grpc, "the client was closed");
     if (reads) {
         grpc->has_reader = false;
@@ -208,7 +221,7 @@ static void await_stream(hf__grpc *grpc, hf__grpc_stream *stream, int64_t until_
 
     stream->waiting = true;
     while (!is_ready(stream) && hf__now_us() < until_us) {
-        if (grpc->has_reader && !hf__stream_has_unsent(&grpc->connection.stream))
+        if (grpc->has_reader && !hf__stream_has_unsent(&grpc->connection))
             hf__cond_wait_until(&stream->changed, &grpc->mutex, until_us);
         else
             exchange(grpc, until_us);
@@ -242,43 +255,83 @@ static bool create_session(hf__grpc *grpc)
            nghttp2_session_set_local_window_size(grpc->session, NGHTTP2_FLAG_NONE, 0, WINDOW_SIZE) == 0;
 }
 
-static int exchange_settings(hf__grpc *grpc, int64_t until_us, hf_error *err)
+static void destroy(hf__stream *connection)
 {
-    int64_t sent_us = hf__now_us();
+    hf__grpc *grpc = (hf__grpc *)connection;
 
-    if (!create_session(grpc))
-        return hf__fail(err, HF_EEXHAUSTED, "out of memory for a connection to etcd");
-    pthread_mutex_lock(&grpc->mutex);
-    flush(grpc);
-    while (!grpc->has_settings && !has_failed(grpc) && hf__now_us() < until_us)
-        exchange(grpc, until_us);
-    pthread_mutex_unlock(&grpc->mutex);
-    grpc->greeting_us = hf__now_us() - sent_us;
-    if (grpc->has_settings)
-        return HF_OK;
-    if (!has_failed(grpc))
-        return hf__fail(err, HF_EUNREACHABLE, "etcd at %s did not reply in time", grpc->connection.address);
-    return hf__fail(err, grpc->failure.status, "%s; check that this is a client port, and %s", grpc->failure.text,
-                    grpc->connection.stream.tls != NULL ? "the client certificate (cert=, key=)"
-                                                        : "use etcds:// if it has TLS");
+    nghttp2_session_del(grpc->session);
+    hf__stream_close(connection);
+    hf__buffer_finish(&grpc->plaintext);
+    free(grpc);
 }
 
-int hf__grpc_open(hf__grpc **result, const hf__etcd_endpoint *endpoint, int64_t until_us, hf_error *err)
+/* The connection gets its mutex when it has won, because no other thread knows it before. */
+static int exchange_settings(hf__stream *connection, void *, hf_error *err)
 {
-    hf__grpc *grpc = calloc(1, sizeof *grpc);
-    int       status;
+    hf__grpc *grpc = (hf__grpc *)connection;
 
-    if (grpc == NULL)
-        return hf__fail(err, HF_EEXHAUSTED, "out of memory for a connection to etcd");
+    if (grpc->session == nullptr && !create_session(grpc))
+        return hf__stream_fail(connection, HF__STREAM_NO_MEMORY, err);
+    flush(grpc);
+    read_input(grpc, 0);
+    flush(grpc); /* acknowledges the settings */
+    if (grpc->has_settings || !has_failed(grpc))
+        return grpc->has_settings;
+    return hf__fail(err, grpc->failure.status, "%s; check that this is a client port, and %s", grpc->failure.text,
+                    connection->tls != NULL ? "the client certificate (cert=, key=)" : "use etcds:// if it has TLS");
+}
+
+static hf__grpc *take_winner(hf__dialer *dialer, int stop_fd)
+{
+    hf__grpc *grpc = (hf__grpc *)hf__dialer_take(dialer);
+
     atomic_init(&grpc->refs, 1);
-    pthread_mutex_init(&grpc->mutex, NULL);
-    status = hf__etcd_connection_open(&grpc->connection, endpoint, &until_us, err);
-    if (status == HF_OK)
-        status = exchange_settings(grpc, until_us, err);
-    if (status == HF_OK)
-        *result = grpc;
-    else
-        hf__grpc_unref(grpc);
+    pthread_mutex_init(&grpc->mutex, nullptr);
+    grpc->stop_fd = stop_fd;
+    grpc->greeting_us = hf__now_us() - dialer->winner->handshake_us;
+    hf__host_text(dialer->winner->address.host, grpc->authority);
+    return grpc;
+}
+
+/* A refusal is final only if each host has refused, because one that is down may accept the client later. Descriptors
+ * may come free too. */
+static bool may_pass(const hf__dialer *dialer)
+{
+    if (dialer->cause.status != HF_EREFUSED)
+        return dialer->cause.sys != 0 && dialer->cause.status == HF_EEXHAUSTED;
+    for (size_t i = 0; i < dialer->plan.count; i++) {
+        const hf__dial *dial = dialer->dials;
+        while (dial != nullptr && (dial->address.host != &dialer->plan.hosts[i] || dial->err.status != HF_EREFUSED))
+            dial = dial->next;
+        if (dial == nullptr)
+            return true;
+    }
+    return false;
+}
+
+int hf__grpc_open(hf__grpc **result, hf__dial_plan *plan, int stop_fd, hf_error *err)
+{
+    static const hf__dial_protocol protocol = {.size = sizeof(hf__grpc),
+                                               .destroy = destroy,
+                                               .shake_hands = exchange_settings,
+                                               .tls_advice = "if it has no TLS, use etcd://"};
+    hf__dialer                     dialer;
+    int                            status;
+
+    plan->protocol = &protocol;
+    plan->kind = "etcd at";
+    hf__dialer_start(&dialer, plan);
+    status = hf__dialer_run(&dialer, stop_fd, err);
+    if (status == HF_OK) {
+        *result = take_winner(&dialer, stop_fd);
+        plan->turn = dialer.winner->turn;
+    } else {
+        for (const hf__dial *dial = dialer.dials; dial != nullptr && dial->state != HF__DIAL_QUEUED; dial = dial->next)
+            plan->turn = dial->turn;
+        if (may_pass(&dialer))
+            status = err->status = HF_EUNREACHABLE;
+    }
+    hf__dialer_finish(&dialer);
     return status;
 }
 
@@ -292,10 +345,8 @@ void hf__grpc_unref(hf__grpc *grpc)
 {
     if (grpc == NULL || atomic_fetch_sub(&grpc->refs, 1) > 1)
         return;
-    nghttp2_session_del(grpc->session);
-    hf__etcd_connection_close(&grpc->connection);
     pthread_mutex_destroy(&grpc->mutex);
-    free(grpc);
+    destroy(&grpc->connection);
 }
 
 const char *hf__grpc_address(const hf__grpc *grpc)
@@ -306,11 +357,6 @@ const char *hf__grpc_address(const hf__grpc *grpc)
 int64_t hf__grpc_greeting_us(const hf__grpc *grpc)
 {
     return grpc->greeting_us;
-}
-
-void hf__grpc_stop_with(hf__grpc *grpc, int stop_fd)
-{
-    grpc->connection.stop_fd = stop_fd;
 }
 
 void hf__grpc_abort(hf__grpc *grpc)
@@ -332,8 +378,8 @@ void hf__grpc_start(hf__grpc_stream *stream, hf__grpc *grpc, const char *method,
     const nghttp2_data_provider body = {.read_callback = provide_data};
     const nghttp2_nv            headers[] = {
         header(":method", "POST"),
-        header(":scheme", grpc->connection.stream.tls != NULL ? "https" : "http"),
-        header(":authority", grpc->connection.address),
+        header(":scheme", grpc->connection.tls != NULL ? "https" : "http"),
+        header(":authority", grpc->authority),
         header(":path", method),
         header("content-type", "application/grpc"),
         header("te", "trailers"),

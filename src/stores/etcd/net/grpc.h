@@ -8,8 +8,9 @@
 
 #include <pthread.h>
 
+#include "base/buffer.h"
 #include "base/table.h"
-#include "stores/etcd/net/connection.h"
+#include "stores/net/dial.h"
 
 enum hf__grpc_code {
     HF__GRPC_TIMEOUT = -2, /* this and the next are local outcomes */
@@ -38,17 +39,16 @@ typedef struct hf__grpc_stream {
     UT_hash_handle hh;
 } hf__grpc_stream;
 
-/* Connects, and waits for the server's settings. The caller gets one reference. */
-int         hf__grpc_open(hf__grpc **grpc, const hf__etcd_endpoint *endpoint, int64_t until_us, hf_error *err);
+/* Connects by the plan, whose protocol and kind it sets, and waits for the server's settings. Sets plan->turn to that
+ * of the winner, or of the last address that was tried. The caller gets one reference. Every wait, now and later, ends
+ * when stop_fd (-1: none) is readable. */
+int         hf__grpc_open(hf__grpc **grpc, hf__dial_plan *plan, int stop_fd, hf_error *err);
 hf__grpc   *hf__grpc_ref(hf__grpc *grpc);
 void        hf__grpc_unref(hf__grpc *grpc); /* NULL is allowed */
 const char *hf__grpc_address(const hf__grpc *grpc);
 
 /* How long the server took to send its settings, which is one round trip at most. */
 int64_t hf__grpc_greeting_us(const hf__grpc *grpc);
-
-/* Replaces the endpoint's stop_fd. No other thread may use the connection. */
-void hf__grpc_stop_with(hf__grpc *grpc, int stop_fd);
 
 /* Fails all streams, now and later. */
 void hf__grpc_abort(hf__grpc *grpc);

@@ -3,9 +3,8 @@
  * One connection: a socket, optional TLS, the handshake and a reply reader.
  *
  * Opening does not block. hf__connection_advance() makes progress, and hf__connection_poll_for() says what to wait
- * for. hf__connection_open() is the blocking form. Hosts and addresses are started one after the other, a moment
- * apart, and the first to complete its handshake wins. The deadline moves back by the time of each step that gets an
- * answer: the name lookup, connecting, TLS and the handshake. So only silence runs it out.
+ * for. hf__connection_open() is the blocking form. The dialer (net/dialer.h) chooses among the hosts and addresses. The
+ * deadline moves back by the time of each step that gets an answer, so only silence runs it out.
  *
  * An open connection has a write side (queue, flush, has_unsent) and a read side (fill, next). Each side allows one
  * thread at a time, and one thread may write while another reads. Opening, closing and resetting need both sides.

@@ -8,9 +8,9 @@
 
 /* op->state begins with this, zeroed. */
 typedef struct hf__zk_census {
-    int64_t        marks;  /* expired ones too */
-    int64_t        bytes;  /* of heap */
-    hf__zk_address server; /* to ask for its heap; `len` is 0 if there is none */
+    int64_t     marks;  /* expired ones too */
+    int64_t     bytes;  /* of heap */
+    hf__address server; /* to ask for its heap; `len` is 0 if there is none */
 } hf__zk_census;
 
 /* Under the mutex. The operation is ready when the census is complete. */

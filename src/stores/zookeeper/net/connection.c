@@ -2,7 +2,6 @@
 /* See connection.h. */
 #include "stores/zookeeper/net/connection.h"
 
-#include <errno.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,14 +9,8 @@
 
 #include "base/error.h"
 #include "base/time/clock.h"
-#include "stores/net/socket.h"
 
 #define KEPT_MAX 65536 /* an empty buffer that is larger than this is freed */
-
-static int no_memory(hf_error *err)
-{
-    return hf__fail(err, HF_EEXHAUSTED, "out of memory for a connection");
-}
 
 /* Removes the first `len` bytes. */
 static void consume(hf__buffer *buffer, size_t len)
@@ -27,22 +20,6 @@ static void consume(hf__buffer *buffer, size_t len)
         memmove(buffer->bytes, buffer->bytes + len, buffer->len);
     if (buffer->len == 0 && buffer->capacity > KEPT_MAX)
         hf__buffer_finish(buffer);
-}
-
-/* Turns a failure of the stream into a status. */
-static int explain(const hf__zk_connection *connection, int failure, hf_error *err)
-{
-    switch (failure) {
-    case HF__STREAM_END:
-        return hf__fail(err, HF_EUNREACHABLE, "%s has closed the connection", connection->peer);
-    case HF__STREAM_NO_MEMORY:
-    case HF__STREAM_NOT_TAKEN:
-        return no_memory(err);
-    case HF__STREAM_REFUSED:
-        return HF_EREFUSED;
-    default:
-        return hf__fail_sys(err, HF_EUNREACHABLE, -failure, "the connection to %s broke", connection->peer);
-    }
 }
 
 /* ---- output and input ---- */
@@ -71,69 +48,34 @@ int hf__zk_connection_receive(hf__zk_connection *connection, hf_error *err)
     int got;
 
     consume(&connection->in, connection->in.len - connection->unread.left);
-    got = hf__stream_receive(&connection->stream, 0, add_input, &connection->in, connection->peer, err);
+    got = hf__stream_receive(&connection->stream, 0, add_input, &connection->in, err);
     connection->unread = (hf__zk_input){.at = connection->in.bytes, .left = connection->in.len};
-    return got < 0 ? explain(connection, got, err) : got > 0;
+    return got < 0 ? hf__stream_fail(&connection->stream, got, err) : got > 0;
 }
 
 /* ---- opening and closing ---- */
 
-static int fail_unconnected(const hf__zk_connection *connection, int error, hf_error *err)
+static void destroy(hf__stream *stream)
 {
-    return hf__fail_sys(err, HF_EUNREACHABLE, error, "cannot connect to %s", connection->peer);
-}
-
-int hf__zk_connection_new(hf__zk_connection **result, const hf__zk_address *address, hf_error *err)
-{
-    hf__zk_connection *connection = calloc(1, sizeof *connection);
-
-    if (connection == NULL)
-        return no_memory(err);
-    hf__zk_address_text(address, connection->peer);
-    connection->stream.fd = hf__socket_connect((const struct sockaddr *)&address->socket, address->len);
-    if (connection->stream.fd < 0) {
-        fail_unconnected(connection, -connection->stream.fd, err);
-        free(connection);
-        return HF_EUNREACHABLE;
-    }
-    *result = connection;
-    return HF_OK;
-}
-
-int hf__zk_connection_connect(hf__zk_connection *connection, int64_t server_timeout_ms, hf_error *err)
-{
-    int error = hf__socket_connected(connection->stream.fd);
-
-    if (error != 0)
-        return error == EINPROGRESS ? 0 : fail_unconnected(connection, error, err);
-    hf__socket_set_ack_timeout(connection->stream.fd, server_timeout_ms);
-    return 1;
-}
-
-int hf__zk_connection_secure(hf__zk_connection *connection, const hf__tls_config *tls, const char *host, hf_error *err)
-{
-    int result = connection->stream.tls == NULL ? hf__tls_new(&connection->stream.tls, tls, host, err) : HF_OK;
-
-    if (result != HF_OK)
-        return result;
-    result = hf__stream_secure(&connection->stream, connection->peer, err);
-    return result < 0 ? explain(connection, result, err) : result;
+    hf__zk_connection_free((hf__zk_connection *)stream);
 }
 
 static int fail_foreign(const hf__zk_connection *connection, hf_error *err)
 {
-    return hf__fail(err, HF_EUNREACHABLE, "%s did not answer with ZooKeeper's handshake", connection->peer);
+    return hf__fail(err, HF_EUNREACHABLE, "%s did not answer with ZooKeeper's handshake", connection->stream.address);
 }
 
 /* The reply counts even if the connection ends behind it, as it does when the session has expired. */
-int hf__zk_connection_shake_hands(hf__zk_connection *connection, hf__zk_handshake *handshake, hf_error *err)
+static int shake_hands(hf__stream *stream, void *arg, hf_error *err)
 {
-    hf__zk_handshake reply;
-    hf__zk_input     message;
-    int              got;
+    hf__zk_connection *connection = (hf__zk_connection *)stream;
+    hf__zk_handshake  *handshake = arg;
+    hf__zk_handshake   reply;
+    hf__zk_input       message;
+    int                got;
 
     if (!connection->has_greeted && !hf__zk_encode_handshake(&connection->out, handshake))
-        return no_memory(err);
+        return hf__stream_fail(stream, HF__STREAM_NO_MEMORY, err);
     connection->has_greeted = true;
     hf__zk_connection_flush(connection);
     got = hf__zk_connection_receive(connection, err);
@@ -144,6 +86,9 @@ int hf__zk_connection_shake_hands(hf__zk_connection *connection, hf__zk_handshak
     *handshake = reply;
     return 1;
 }
+
+const hf__dial_protocol hf__zk_protocol = {
+    .size = sizeof(hf__zk_connection), .destroy = destroy, .shake_hands = shake_hands};
 
 void hf__zk_connection_drain(hf__zk_connection *connection, int64_t until_us)
 {
@@ -156,7 +101,8 @@ void hf__zk_connection_drain(hf__zk_connection *connection, int64_t until_us)
 
 void hf__zk_connection_shut_down(const hf__zk_connection *connection)
 {
-    shutdown(connection->stream.fd, SHUT_RDWR);
+    if (connection->stream.fd >= 0)
+        shutdown(connection->stream.fd, SHUT_RDWR);
 }
 
 void hf__zk_connection_free(hf__zk_connection *connection)

@@ -3,27 +3,19 @@
 #ifndef HF_ZOOKEEPER_NET_CONNECTION_H
 #define HF_ZOOKEEPER_NET_CONNECTION_H
 
-#include "stores/net/stream.h"
-#include "stores/zookeeper/net/hosts.h"
+#include "stores/net/dial.h"
 #include "stores/zookeeper/protocol/wire.h"
 
 typedef struct hf__zk_connection {
+    hf__stream   stream;
     hf__buffer   out; /* messages for the next flush; callers append to it */
     hf__buffer   in;
     bool         has_greeted; /* the handshake has been sent */
     hf__zk_input unread;      /* the end of `in` */
-    char         peer[HF__ZK_PEER_SIZE];
-    hf__stream   stream;
 } hf__zk_connection;
 
-/* Starts to connect. Returns HF_OK, HF_EUNREACHABLE or HF_EEXHAUSTED. */
-int hf__zk_connection_new(hf__zk_connection **connection, const hf__zk_address *address, hf_error *err);
-
-/* The steps that open a connection. None blocks. Each returns 1 when it is complete, 0 if it must be called again once
- * the socket is ready, or a negative status. The last one replaces the handshake with the server's reply. */
-int hf__zk_connection_connect(hf__zk_connection *connection, int64_t server_timeout_ms, hf_error *err);
-int hf__zk_connection_secure(hf__zk_connection *connection, const hf__tls_config *tls, const char *host, hf_error *err);
-int hf__zk_connection_shake_hands(hf__zk_connection *connection, hf__zk_handshake *handshake, hf_error *err);
+/* Opens such connections. Its `arg` is an hf__zk_handshake, which the winner replaces with the server's reply. */
+extern const hf__dial_protocol hf__zk_protocol;
 
 /* Sends as much of `out` as the socket takes. A failure shuts the socket down, so the next receive reports it. */
 void hf__zk_connection_flush(hf__zk_connection *connection);

@@ -3,7 +3,6 @@
 #include "stores/zookeeper/net/hosts.h"
 
 #include <netdb.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -28,7 +27,7 @@ void hf__zk_hosts_finish(hf__zk_hosts *hosts)
     free(hosts->addresses);
 }
 
-static bool is_same(const hf__zk_address *address, const struct addrinfo *found)
+static bool is_same(const hf__address *address, const struct addrinfo *found)
 {
     return address->len == found->ai_addrlen && memcmp(&address->socket, found->ai_addr, address->len) == 0;
 }
@@ -50,8 +49,8 @@ static void remove_missing(hf__zk_hosts *hosts, const hf__host_port *host, const
 /* Puts a new address at a random position. When out of memory, leaves it to the next lookup. */
 static void add(hf__zk_hosts *hosts, const hf__host_port *host, const struct addrinfo *found)
 {
-    hf__zk_address *all;
-    size_t          at;
+    hf__address *all;
+    size_t       at;
 
     for (size_t i = 0; i < hosts->count; i++)
         if (hosts->addresses[i].host == host && is_same(&hosts->addresses[i], found))
@@ -61,8 +60,7 @@ static void add(hf__zk_hosts *hosts, const hf__host_port *host, const struct add
         return;
     at = hosts->count > 0 ? (size_t)hf__random_below((int64_t)hosts->count + 1) : 0;
     memmove(all + at + 1, all + at, (hosts->count - at) * sizeof *all);
-    all[at] = (hf__zk_address){.host = host, .len = found->ai_addrlen};
-    memcpy(&all[at].socket, found->ai_addr, found->ai_addrlen);
+    all[at] = hf__address_of(host, found);
     hosts->addresses = all;
     hosts->count++;
 }
@@ -116,16 +114,8 @@ int hf__zk_hosts_collect(hf__zk_hosts *hosts)
 
 void hf__zk_hosts_rotate(hf__zk_hosts *hosts)
 {
-    hf__zk_address first = hosts->addresses[0];
+    hf__address first = hosts->addresses[0];
 
     memmove(hosts->addresses, hosts->addresses + 1, (hosts->count - 1) * sizeof first);
     hosts->addresses[hosts->count - 1] = first;
-}
-
-void hf__zk_address_text(const hf__zk_address *address, char text[HF__ZK_PEER_SIZE])
-{
-    bool is_ipv6 = strchr(address->host->name, ':') != NULL;
-
-    snprintf(text, HF__ZK_PEER_SIZE, "%s%s%s:%s", is_ipv6 ? "[" : "", address->host->name, is_ipv6 ? "]" : "",
-             address->host->port);
 }

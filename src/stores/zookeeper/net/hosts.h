@@ -1,28 +1,21 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * The addresses of the servers, in the order in which to try them. The order is random, which spreads the clients
- * over the ensemble. Names are resolved in the background, so nothing here blocks.
+ * over the ensemble. The dialer gets these addresses and looks up no name, so a slow resolver cannot cost a session.
+ * Names are resolved in the background, and nothing here blocks.
  */
 #ifndef HF_ZOOKEEPER_NET_HOSTS_H
 #define HF_ZOOKEEPER_NET_HOSTS_H
 
-#include <sys/socket.h>
-
 #include "base/io/resolve.h"
-#include "base/url/host_list.h"
-
-typedef struct hf__zk_address {
-    const hf__host_port    *host;
-    struct sockaddr_storage socket;
-    socklen_t               len;
-} hf__zk_address;
+#include "stores/net/socket.h"
 
 typedef struct hf__zk_hosts {
     const hf__host_port *names;
     hf__resolve        **lookups; /* one for each name; NULL: not running */
     size_t               name_count;
     int64_t              refreshed_us; /* when the last lookups began; 0: never */
-    hf__zk_address      *addresses;
+    hf__address         *addresses;
     size_t               count;
 } hf__zk_hosts;
 
@@ -39,10 +32,5 @@ int hf__zk_hosts_collect(hf__zk_hosts *hosts);
 
 /* Moves the first address to the end. There must be one. */
 void hf__zk_hosts_rotate(hf__zk_hosts *hosts);
-
-#define HF__ZK_PEER_SIZE 272
-
-/* Writes "host:port", as in the URL. */
-void hf__zk_address_text(const hf__zk_address *address, char text[HF__ZK_PEER_SIZE]);
 
 #endif

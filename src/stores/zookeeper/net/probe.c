@@ -11,7 +11,6 @@
 
 #include "base/buffer.h"
 #include "base/time/clock.h"
-#include "stores/net/socket.h"
 
 #define QUIET_MS 300 /* a server that rejects a connection has closed it by then */
 #define ENVIRONMENT_MAX 65536
@@ -38,12 +37,12 @@ static int probe_socket(int fd, int64_t until_us)
     return hf__socket_receive(fd, &byte, 1, 0) > 0 ? HF__ZK_PORT_GREETS : HF__ZK_PORT_REJECTS;
 }
 
-int hf__zk_probe(const hf__zk_address *addresses, size_t count, int64_t until_us)
+int hf__zk_probe(const hf__address *addresses, size_t count, int64_t until_us)
 {
     int highest = HF__ZK_PORT_CLOSED;
 
     for (size_t i = 0; i < count && hf__now_us() < until_us; i++) {
-        int fd = hf__socket_connect((const struct sockaddr *)&addresses[i].socket, addresses[i].len), result;
+        int fd = hf__socket_connect(&addresses[i]), result;
         if (fd < 0)
             continue;
         result = probe_socket(fd, until_us);
@@ -66,9 +65,9 @@ static void read_environment(int fd, hf__buffer *text, int64_t until_us)
         got = hf__socket_receive(fd, part, sizeof part, until_us);
 }
 
-int64_t hf__zk_probe_heap(const hf__zk_address *address, int64_t until_us)
+int64_t hf__zk_probe_heap(const hf__address *address, int64_t until_us)
 {
-    int         fd = hf__socket_connect((const struct sockaddr *)&address->socket, address->len);
+    int         fd = hf__socket_connect(address);
     hf__buffer  text = {.bytes = NULL};
     const char *line;
     unsigned    mib = 0;

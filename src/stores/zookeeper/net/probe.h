@@ -3,7 +3,7 @@
 #ifndef HF_ZOOKEEPER_NET_PROBE_H
 #define HF_ZOOKEEPER_NET_PROBE_H
 
-#include "stores/zookeeper/net/hosts.h"
+#include "stores/net/socket.h"
 
 /* How a port treats a connection on which the client sends nothing. */
 enum hf__zk_probe {
@@ -14,9 +14,9 @@ enum hf__zk_probe {
 };
 
 /* Returns the highest enum hf__zk_probe among the addresses. Blocks. */
-int hf__zk_probe(const hf__zk_address *addresses, size_t count, int64_t until_us);
+int hf__zk_probe(const hf__address *addresses, size_t count, int64_t until_us);
 
 /* Returns the size of the server's heap in bytes, or 0 if it does not answer the command `envi`. Blocks. */
-int64_t hf__zk_probe_heap(const hf__zk_address *address, int64_t until_us);
+int64_t hf__zk_probe_heap(const hf__address *address, int64_t until_us);
 
 #endif

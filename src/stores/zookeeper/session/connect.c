@@ -4,16 +4,17 @@
 
 #include <inttypes.h>
 #include <poll.h>
-#include <stdlib.h>
 #include <sys/param.h>
 
 #include "base/time/clock.h"
+#include "stores/net/dialer.h"
 #include "stores/zookeeper/session/events.h"
 #include "stores/zookeeper/session/expiry.h"
 #include "stores/zookeeper/session/io.h"
 #include "stores/zookeeper/session/session_validity.h"
 
 #define LOOKUP_CHECK_MS 100 /* between looks at the resolver, while it is needed */
+#define CONNECT_MIN_MS 500  /* for TCP's handshake */
 #define DIAL_MIN_MS 1000    /* for the handshakes, however short the session is */
 #define PAUSE_MIN_MS 10     /* after a round of all servers. It doubles, up to a part of the session timeout */
 #define PAUSE_MAX_MS 1000
@@ -67,10 +68,10 @@ static void count_dials(hf__zk *zk, size_t count, int64_t start_us)
         zk->backoff_until_us = hf__after_ms(start_us, MIN(pause_ms, max_ms));
 }
 
-static void on_dial_failed(hf__zk *zk, const hf__zk_dial *dial)
+static void on_dial_failed(hf__zk *zk, const hf__dial *dial)
 {
     hf__zk_trace(zk, "%s", dial->err.text);
-    zk->failovers += dial->timed_out;
+    zk->failovers += dial->has_timed_out;
     if (dial->err.status != HF_EREFUSED && dial->err.status != HF_EINVALID) {
         zk->refused_dials = 0;
         return;
@@ -90,7 +91,7 @@ static void use_connection(hf__zk *zk, hf__zk_connection *connection, const hf__
 {
     bool is_reconnect = zk->session != 0;
 
-    hf__zk_trace(zk, "connected to %s, session 0x%" PRIx64, connection->peer, (uint64_t)reply->key.id);
+    hf__zk_trace(zk, "connected to %s, session 0x%" PRIx64, connection->stream.address, (uint64_t)reply->key.id);
     zk->key = reply->key;
     zk->session = reply->key.id;
     zk->session_ms = reply->session_ms;
@@ -110,54 +111,82 @@ static void use_connection(hf__zk *zk, hf__zk_connection *connection, const hf__
 }
 
 /* The winner's address goes to the end, so the next round tries it last. */
-static void on_round_won(hf__zk *zk, const hf__zk_round *round, const hf__zk_dial *winner)
+static void on_round_won(hf__zk *zk, hf__dialer *dialer, const hf__zk_handshake *reply)
 {
-    for (const hf__zk_dial *dial = round->dials; dial <= winner; dial++)
+    hf__zk_connection *connection = (hf__zk_connection *)hf__dialer_take(dialer);
+
+    for (size_t i = 0; i <= dialer->winner->turn; i++)
         hf__zk_hosts_rotate(&zk->hosts);
-    if (has_session(zk, &round->handshake)) {
-        use_connection(zk, winner->connection, &round->handshake, winner->stage_us);
+    if (has_session(zk, reply)) {
+        use_connection(zk, connection, reply, dialer->winner->handshake_us);
         return;
     }
-    hf__zk_trace(zk, "%s says that the session has expired", winner->connection->peer);
-    hf__zk_connection_free(winner->connection);
+    hf__zk_trace(zk, "%s says that the session has expired", connection->stream.address);
+    hf__zk_connection_free(connection);
     hf__zk_session_expire(zk);
 }
 
-/* Releases the mutex meanwhile. Only this thread changes the addresses. */
+/* A server that resumes a session takes it from all others, so only one is asked at a time. TCP repeats its first
+ * packet ever more slowly, so a new round finds a mended network sooner than a patient dial. */
+static hf__dial_plan plan_round(const hf__zk *zk, hf__zk_handshake *handshake)
+{
+    int64_t timeout_ms = zk->base.env->server_timeout_ms, patience_ms = dial_patience_ms(zk);
+
+    return (hf__dial_plan){.protocol = &hf__zk_protocol,
+                           .arg = handshake,
+                           .kind = "ZooKeeper at",
+                           .tls = &zk->config.tls,
+                           .addresses = zk->hosts.addresses,
+                           .count = zk->hosts.count,
+                           .timeout_us = hf__after_ms(0, timeout_ms),
+                           .one_at_a_time = zk->key.id != 0,
+                           .connect_ms = MIN(MAX(timeout_ms, CONNECT_MIN_MS), patience_ms),
+                           .reply_ms = patience_ms,
+                           .ack_ms = timeout_ms,
+                           .deadline_us = HF_NEVER_US};
+}
+
+/* Blocks, and does not hold the mutex. Each new step towards a session gives hf_open() more time. */
+static void run_dialer(hf__zk *zk, hf__dialer *dialer)
+{
+    for (;;) {
+        int result = hf__dialer_advance(dialer, nullptr);
+        if (dialer->furthest > MAX(zk->furthest, HF__DIAL_CONNECTING)) {
+            zk->furthest = dialer->furthest;
+            atomic_store(&zk->furthest_us, hf__now_us());
+        }
+        if (result != 0 || atomic_load(&zk->session_loop.stop))
+            return;
+        hf__dialer_wait(dialer, -1);
+    }
+}
+
+/* Tries each address once, and releases the mutex meanwhile. Only this thread changes the addresses. */
 static void dial_round(hf__zk *zk)
 {
-    int64_t      start_us = hf__now_us();
-    hf__zk_dial *winner;
-    hf__zk_round round = {
-        .addresses = zk->hosts.addresses,
-        .dials = calloc(zk->hosts.count, sizeof *round.dials),
-        .count = zk->hosts.count,
-        .tls = zk->config.tls.on ? &zk->config.tls : NULL,
-        .server_timeout_ms = zk->base.env->server_timeout_ms,
-        .patience_ms = dial_patience_ms(zk),
-        .stop = &zk->session_loop.stop,
-        .progress = &zk->progress,
-        .handshake = {.key = zk->key, .session_ms = zk->config.session_ms, .last_zxid = zk->last_zxid},
-    };
+    int64_t          start_us = hf__now_us();
+    hf__zk_handshake handshake = {.key = zk->key, .session_ms = zk->config.session_ms, .last_zxid = zk->last_zxid};
+    hf__dial_plan    plan = plan_round(zk, &handshake);
+    hf__dialer       dialer;
+    size_t           begun = 0;
 
-    if (round.dials == NULL) {
-        count_dials(zk, round.count, start_us);
-        return;
-    }
+    hf__dialer_start(&dialer, &plan);
     hf__zk_unlock(zk);
-    winner = hf__zk_round_run(&round);
+    run_dialer(zk, &dialer);
     hf__zk_lock(zk);
-    count_dials(zk, round.begun, start_us);
-    for (const hf__zk_dial *dial = round.dials; dial < round.dials + round.begun; dial++)
-        if (dial != winner && dial->err.status != HF_OK)
+    for (const hf__dial *dial = dialer.dials; dial != nullptr; dial = dial->next) {
+        begun += dial->state != HF__DIAL_QUEUED;
+        if (dial->state == HF__DIAL_FAILED)
             on_dial_failed(zk, dial);
-    if (winner != NULL)
-        on_round_won(zk, &round, winner);
-    free(round.dials);
+    }
+    count_dials(zk, dialer.winner != nullptr ? begun : plan.count, start_us);
+    if (dialer.winner != nullptr)
+        on_round_won(zk, &dialer, &handshake);
+    hf__dialer_finish(&dialer);
 }
 
 /* The first connection waits a little for all names, so that the quickest of them does not get every client. Later
- * connections use the known addresses, so a slow resolver cannot cost the session. */
+ * connections use the known addresses. */
 static bool awaits_names(const hf__zk *zk, bool is_resolving)
 {
     int64_t until_us = hf__after_ms(zk->hosts.refreshed_us, zk->base.env->server_timeout_ms / 4);

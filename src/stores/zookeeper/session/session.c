@@ -58,7 +58,7 @@ static bool has_reply(const hf__zk *zk)
 /* One server timeout after the start, or after the last step towards a session (contract 25). */
 static int64_t open_deadline_us(const hf__zk *zk)
 {
-    return hf__after_ms(atomic_load(&zk->progress.at_us), zk->base.env->server_timeout_ms);
+    return hf__after_ms(atomic_load(&zk->furthest_us), zk->base.env->server_timeout_ms);
 }
 
 /* Waits until left_ms before the deadline. */
@@ -73,10 +73,10 @@ static void await_reply(hf__zk *zk, int64_t left_ms)
 /* Called when half of the timeout has passed without progress. Finds out what listens on the ports. */
 static void probe_ports(hf__zk *zk)
 {
-    int64_t         until_us = open_deadline_us(zk), min_us = hf__after_ms(hf__now_us(), PROBE_MIN_MS);
-    size_t          count = zk->hosts.count;
-    hf__zk_address *addresses = count > 0 ? calloc(count, sizeof *addresses) : NULL;
-    int             probe;
+    int64_t      until_us = open_deadline_us(zk), min_us = hf__after_ms(hf__now_us(), PROBE_MIN_MS);
+    size_t       count = zk->hosts.count;
+    hf__address *addresses = count > 0 ? calloc(count, sizeof *addresses) : NULL;
+    int          probe;
 
     zk->probe = HF__ZK_PORT_CLOSED;
     if (addresses == NULL)
@@ -142,7 +142,7 @@ int hf__zk_session_open(hf__zk *zk, hf_error *err)
     int result;
 
     zk->is_traced = is_traced();
-    atomic_init(&zk->progress.at_us, hf__now_us());
+    atomic_init(&zk->furthest_us, hf__now_us());
     if (!hf__zk_hosts_init(&zk->hosts, zk->config.servers, zk->config.host_count))
         return hf__fail(err, HF_EEXHAUSTED, "out of memory for a store");
     hf__loop_init(&zk->timer_loop, timer_step, zk);

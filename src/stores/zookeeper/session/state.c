@@ -91,7 +91,7 @@ void hf__zk_disconnect(hf__zk *zk, int rc)
 {
     if (!zk->connected)
         return;
-    hf__zk_trace(zk, "leaving %s: %s", zk->connection->peer, hf__zk_rc_text(rc));
+    hf__zk_trace(zk, "leaving %s: %s", zk->connection->stream.address, hf__zk_rc_text(rc));
     zk->connected = false;
     zk->broken_rc = rc;
     hf__zk_connection_shut_down(zk->connection);

@@ -13,6 +13,7 @@
 #define HF_ZOOKEEPER_SESSION_STATE_H
 
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdbool.h>
 
 #include <holdfast/store.h>
@@ -20,7 +21,8 @@
 #include "base/heap.h"
 #include "base/table.h"
 #include "base/threads/loop.h"
-#include "stores/zookeeper/net/dial.h"
+#include "stores/zookeeper/net/connection.h"
+#include "stores/zookeeper/net/hosts.h"
 #include "stores/zookeeper/protocol/config.h"
 #include "stores/zookeeper/protocol/mark_data.h"
 
@@ -65,7 +67,8 @@ struct hf__zk {
 
     /* The search for a server. */
     hf__zk_hosts    hosts;
-    hf__zk_progress progress;
+    hf__dial_state  furthest;         /* of all rounds; the session thread alone uses it, without the mutex */
+    _Atomic int64_t furthest_us;      /* when a server first got that far */
     unsigned        dials;            /* since the last reply */
     unsigned        refused_dials;    /* consecutive failures of TLS */
     hf_error        refusal;          /* the last of them since there was a connection; else HF_OK */

@@ -10,6 +10,7 @@
 #include <stdarg.h>
 #include <stdatomic.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -22,7 +23,7 @@ static redis_server *one, *two;
 
 /* ---- the name service ---- */
 
-static atomic_int  moving_port, dead_port, calls;
+static atomic_int  moving_port, dead_port, silent_port, calls;
 static atomic_bool hung;
 
 /* Allocates one block per element, as libc does. */
@@ -57,6 +58,8 @@ __attribute__((visibility("hidden"))) int getaddrinfo(const char *name, const ch
         return EAI_NONAME;
     if (strcmp(name, "several.test") == 0)
         *list = element(dead_port, element(dead_port, element(atomic_load(&moving_port), NULL)));
+    else if (strcmp(name, "silent-first.test") == 0)
+        *list = element(silent_port, element(atomic_load(&moving_port), NULL));
     else
         *list = element(atomic_load(&moving_port), NULL);
     return 0;
@@ -96,13 +99,13 @@ static void await_server(fixture *f, int number)
             fail_msg("%s", f->err.text);
 }
 
-/* A hung resolver costs the caller only its timeout, and the number of resolver threads is limited. */
+/* A hung resolver costs the caller only its timeout, and the number of resolver threads is limited. Further
+ * lookups wait for one of them. */
 static void a_hung_resolver_is_abandoned(void **state)
 {
     int64_t         begin_us = hf__now_us();
     fixture         f;
     hf__connection *links[40];
-    int             refused = 0;
 
     (void)state;
     atomic_store(&hung, true);
@@ -112,12 +115,11 @@ static void a_hung_resolver_is_abandoned(void **state)
     assert_non_null(strstr(f.err.text, "resolved in time"));
     assert_true(hf__now_us() - begin_us < PATIENCE_MS / 2 * HF_US_PER_MS);
     for (size_t i = 0; i < 40; i++) {
-        links[i] = hf__connection_new(&f.config, &f.endpoint, hf__after_ms(hf__now_us(), TIMEOUT_MS));
-        refused += hf__connection_advance(links[i], &f.err) < 0;
+        links[i] = hf__connection_new(&f.config, &f.endpoint, hf__after_ms(hf__now_us(), PATIENCE_MS));
+        assert_int_equal(hf__connection_advance(links[i], &f.err), HF__CONNECTION_OPENING);
     }
     for (size_t i = 0; i < 40; i++)
         hf__connection_close(links[i]);
-    assert_true(refused >= 40 - 16);
     assert_true(atomic_load(&calls) <= 16);
     fixture_close(&f);
     atomic_store(&hung, false);
@@ -167,6 +169,26 @@ static void every_address_is_tried(void **state)
     fixture_close(&f);
 }
 
+/* The open ends long before the silent address has used up its timeout. */
+static void a_silent_address_is_passed(void **)
+{
+    char    upstream[32];
+    int64_t begin_us = hf__now_us();
+    fixture f;
+
+    snprintf(upstream, sizeof upstream, "127.0.0.1:%d", redis_port(two));
+    proxy *silent = proxy_start(upstream);
+    int    rule = proxy_add(silent, &(proxy_rule){.way = PROXY_UP, .what = PROXY_SWALLOW});
+    silent_port = proxy_port(silent);
+    fixture_timeout_ms = 10 * PATIENCE_MS;
+    fixture_open(&f, "redis://silent-first.test");
+    assert_true(hf__now_us() - begin_us < PATIENCE_MS * HF_US_PER_MS);
+    assert_true(proxy_await(silent, rule, 1, PATIENCE_MS));
+    assert_int_equal(server_number(&f), 1);
+    fixture_close(&f);
+    proxy_end(silent);
+}
+
 static void an_unknown_host_name_is_reported(void **state)
 {
     fixture f;
@@ -202,9 +224,8 @@ static int end_servers(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_hung_resolver_is_abandoned),
-        cmocka_unit_test(a_name_that_moved_is_followed),
-        cmocka_unit_test(every_address_is_tried),
+        cmocka_unit_test(a_hung_resolver_is_abandoned),     cmocka_unit_test(a_name_that_moved_is_followed),
+        cmocka_unit_test(every_address_is_tried),           cmocka_unit_test(a_silent_address_is_passed),
         cmocka_unit_test(an_unknown_host_name_is_reported),
     };
 
