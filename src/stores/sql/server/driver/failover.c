@@ -9,6 +9,7 @@
 
 #include "base/error.h"
 #include "base/io/resolve.h"
+#include "base/io/stagger.h"
 #include "base/time/clock.h"
 #include "stores/shared/race.h"
 
@@ -54,9 +55,10 @@ static int run_candidate(void *arg, int index, int stop_fd)
 /* Without threads, the candidates take turns. */
 static void run_candidates(field *f)
 {
+    int64_t        timeout_us = f->patience.deadline_us - f->began_us;
+    int64_t        spread_us = timeout_us / SPREAD_DIVISOR / MAX(f->count - 1, 1);
     const hf__race race = {.count = f->count,
-                           .stagger_us =
-                               (f->patience.deadline_us - f->began_us) / SPREAD_DIVISOR / MAX(f->count - 1, 1),
+                           .stagger_us = MIN(hf__stagger_us(timeout_us, (size_t)f->count), spread_us),
                            .stop_fd = f->patience.stop_fd,
                            .run = run_candidate,
                            .arg = f};

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * Connects to the first host and address that accepts the client. Several candidates race (race.h), each with the
- * whole timeout. Their starts are spread over a quarter of it, so a silent one delays the others only a little.
+ * whole timeout. A silent one delays the next by the stagger (base/io/stagger.h). Each prolongs the whole wait, so
+ * they follow each other faster if they would not all start within a quarter of the timeout.
  */
 #ifndef HF_STORES_DATABASE_FAILOVER_H
 #define HF_STORES_DATABASE_FAILOVER_H
