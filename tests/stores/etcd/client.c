@@ -306,8 +306,7 @@ static void the_check_finds_the_grpc_proxy(void **state)
     server_kill(&pid);
 }
 
-/* The registration is permanent, so this case comes last. */
-static void a_program_keeps_its_own_store_for_etcd(void **state)
+static void a_program_cannot_replace_the_store(void **state)
 {
     extern const hf_store_ops hf__memory_ops;
     static hf_store_ops       own;
@@ -315,8 +314,8 @@ static void a_program_keeps_its_own_store_for_etcd(void **state)
     (void)state;
     own = hf__memory_ops;
     own.scheme = "etcd";
-    assert_status(HF_OK, hf_store_register(&own));
-    assert_ptr_equal(hf__store_find("etcd", NULL, &(int){0}), &own);
+    assert_status(HF_EINVALID, hf_store_register(&own));
+    assert_ptr_not_equal(hf__store_find("etcd", NULL, &(int){0}), &own);
 }
 
 int main(void)
@@ -337,7 +336,7 @@ int main(void)
         CASE(one_keepalive_per_period_renews_all_locks),
         CASE(a_refused_batch_is_halved),
         CASE(the_check_finds_the_grpc_proxy),
-        CASE(a_program_keeps_its_own_store_for_etcd),
+        CASE(a_program_cannot_replace_the_store),
     };
     int failed = etcd_start(&server, ".", &(etcd_setup){0}) ? cmocka_run_group_tests(tests, NULL, NULL) : 2;
 
