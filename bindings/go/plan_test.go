@@ -3,6 +3,7 @@
 package holdfast
 
 import (
+	"database/sql"
 	"errors"
 	"strings"
 	"testing"
@@ -26,6 +27,8 @@ func TestPlansWithOptionsThatDoNotApply(t *testing.T) {
 		"a long key":               errOf(newPlan(s, nil, []Option{Key(strings.Repeat("k", keyMax+1))})),
 		"negative retries":         errOf(newPlan(s, names, []Option{Retries(-1)})),
 		"another call's option":    errOf(newPlan(s, names, []Option{Weight(1)})),
+		"an option of LockIn":      errOf(newPlan(s, names, []Option{TakeOverThrough(new(sql.DB))})),
+		"a Database without Exec":  InstallGuards(ctx, Database[int]{Dialect: MySQLDialect}),
 		"Key in another call":      errOf(s.Lock(ctx, "a", Key("k"))),
 		"Retries in another call":  errOf(s.Lock(ctx, "a", Retries(0))),
 		"Key as OnceIn's option":   errOf(OnceIn(ctx, Tx{}, "k", nil, Key("k"))),

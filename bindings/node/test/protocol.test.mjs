@@ -211,11 +211,14 @@ test('a scrape has each figure of the agent', async (t) => {
   const script = await connectedScript(t);
   await scrape(script);
   const later = Object.fromEntries(Object.entries(STATS).map(([name, count]) => [name, 10 + count]));
-  const read = await scrape(script, { ...later, unanswered: 1, undelivered: 2, linger: 3000 });
+  const read = await scrape(script, { ...later, unanswered: 1, undelivered: 2, linger: 3000, unconfirmed: 4 });
   const requests = ['attempt', 'release', 'renew'].map((operation) => read('requests_total', { operation }));
   const counters = ['renewed', 'request_errors', 'notifications', 'unrecorded'].map((name) => read(`${name}_total`));
-  const gauges = ['unanswered_acquires', 'undelivered_releases', 'linger_seconds'].map((name) => read(name));
-  assert.deepEqual([...requests, ...counters, ...gauges], [12, 13, 14, 11, 15, 16, 17, 1, 2, 3]);
+  const gauges = ['unanswered_acquires', 'undelivered_releases', 'linger_seconds', 'unconfirmed_acquires'];
+  assert.deepEqual(
+    [...requests, ...counters, ...gauges.map((name) => read(name))],
+    [12, 13, 14, 11, 15, 16, 17, 1, 2, 3, 4],
+  );
 });
 
 test('a standby outlasts an outage, but a refusal only once it has led', async (t) => {

@@ -45,6 +45,7 @@ test('an unknown object is an error, and frees the lock', async () => {
   await assert.rejects(store.transaction('a', beginUnknown, never), { code: 'HF_ETRANSACTION', message: /adapt\(/ });
   await assert.rejects(installGuards(unknown), { code: 'HF_ETRANSACTION' });
   assert.throws(() => adapt(unknown, 'sqlite', never), { code: 'HF_EINVALID' });
+  assert.throws(() => adapt(unknown, 'mysql', never, { flush: 1 }), { code: 'HF_EINVALID', message: /hooks/ });
   await store.withLock('a', () => {}, { wait: 0 });
 });
 

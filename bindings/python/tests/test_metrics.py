@@ -6,6 +6,7 @@ import gc
 import json
 import pickle
 import socket
+import uuid
 import weakref
 from concurrent.futures import ThreadPoolExecutor
 
@@ -13,6 +14,7 @@ import pytest
 
 import holdfast
 from holdfast._metrics import throttle
+from holdfast._metrics.metric_table import FAMILIES
 from holdfast._metrics.prefixes import label_of
 from support import PATIENCE, ROOT, by_label, figure, in_loop, until, until_async
 
@@ -41,6 +43,28 @@ def test_threads_that_wait_show_under_their_prefix(local):
         assert figure(local, "waiting") == 5 and figure(local, "held") == 1
     assert by_label(local, "prefix_waits") == {"hot": 6} and not by_label(local, "prefix_waiting")
     assert figure(local, "wait_seconds_bucket", le="1073.741824") == figure(local, "hold_seconds_count") == 6
+
+
+def test_the_work_of_the_library_shows(url):
+    with holdfast.Store(url, watchdog=3, server_timeout=10) as store, holdfast.Store(url, server_timeout=10) as other:
+        name, is_redis = f"hot:{uuid.uuid4().hex}", url.startswith("redis:")
+        with ThreadPoolExecutor(1) as pool, store.lock(name):
+            pool.submit(other.lock(name, timeout=PATIENCE)(lambda: None))
+            until(lambda: figure(store, "renewed_total") and figure(other, "waiting"))
+            if is_redis:  # a waiter repeats its attempt once it has subscribed
+                until(lambda: by_label(other, "requests")["attempt"] > 1)
+        assert by_label(store, "requests").keys() == {"attempt", "release", "renew"}
+        assert by_label(other, "prefix_wait_seconds")["hot"] > 0
+        if is_redis:
+            until(lambda: figure(other, "notifications_total"))
+
+
+def test_each_figure_of_the_library_has_its_metric(local):
+    """A figure under another name would leave its metric at 0."""
+    with local.lock("hot:1"):
+        figures = {family for family, _ in local._connection.client().figures()}
+    counted_in_python = {"transactions", "take_overs"}
+    assert figures == FAMILIES.keys() - counted_in_python
 
 
 @in_loop

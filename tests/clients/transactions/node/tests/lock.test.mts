@@ -453,6 +453,15 @@ for (const server of targets) {
   });
 }
 
+test('a proof of lockIn without an answer is no success', async (t) => {
+  await Promise.all(banks.map(async (target) => {
+    const db = await connection(t, target);
+    await db.query('BEGIN');
+    const stall = () => void db.query(target.isMysql ? 'DO SLEEP(11)' : 'SELECT pg_sleep(11)').catch(() => {});
+    await refused(lockIn(db, newName(), stall), 'HF_EUNREACHABLE', /within 10 s/);
+  }));
+});
+
 for (const target of banks) {
   describe(`lockIn at ${target.url}`, () => {
     test('it refuses bad arguments, and a connection outside a transaction', async (t) => {
@@ -476,13 +485,6 @@ for (const target of banks) {
           await assert.rejects(lockIn(db, newName(), () => send(last).then(close)));
         }
       }
-    });
-
-    test('a proof without an answer is no success', { skip: Boolean(process.env.HF_QUICK) }, async (t) => {
-      const db = await connection(t, target);
-      await db.query('BEGIN');
-      const stall = () => void db.query(target.isMysql ? 'DO SLEEP(11)' : 'SELECT pg_sleep(11)').catch(() => {});
-      await refused(lockIn(db, newName(), stall), 'HF_EUNREACHABLE', /within 10 s/);
     });
 
     test('it says how to get a missing routine', async (t) => {

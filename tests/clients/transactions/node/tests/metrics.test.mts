@@ -58,6 +58,19 @@ withLibraries((library) => {
     }), { stale: 3, retried: 1, busy: 1 });
   });
 
+  test('a busy lockIn counts once, and so does each wait of one', async () => {
+    const name = newName();
+    const sumOf = async (metric: string) => (await metrics()).families
+      .filter((family) => family.name === `holdfast_client_${metric}`)
+      .flatMap(({ samples }) => samples).reduce((sum, { value }) => sum + value, 0);
+    const [waits, seconds] = [await sumOf('prefix_waits'), await sumOf('prefix_wait_seconds')];
+    const rival = () => refused(library.transact((tx) => lockIn(tx, name, never, { wait: 50 })), 'HF_BUSY');
+    assert.deepEqual(await countedBy(ofProcess, () => library.transact((tx) => lockIn(tx, name, rival))), { busy: 1 });
+    assert.equal(await sumOf('prefix_waits'), waits + 2);
+    assert.ok(await sumOf('prefix_wait_seconds') >= seconds + 0.04);
+    assert.equal(await sumOf('prefix_waiting'), 0);
+  });
+
   test('the wait of a transaction lock shows', async () => {
     const name = newName();
     const waiting = async () => /^holdfast_client_prefix_waiting.* 1$/m.test(String(await metrics()));

@@ -8,7 +8,7 @@ import { allConnected } from './bank.mjs';
 
 const FILES = [
   'metrics', 'begin', 'commit', 'defaults', 'drivers', 'entities', 'interrupt', 'libraries', 'lock', 'mysql',
-  'orms', 'reload', 'transaction',
+  'orms', 'refusals', 'reload', 'transaction',
 ];
 
 async function load(): Promise<void> {
