@@ -22,9 +22,9 @@ struct hf__command {
     size_t      len;
     int64_t     deadline_us;
 
-    /* Called once, on the thread that drives, with no lock held. The callee frees `reply` with freeReplyObject(). A
+    /* Called once, on any thread, with no lock held. The callee frees `reply` with freeReplyObject(). A
      * server error is a reply too. If `reply` is NULL, `err` has the reason, and `maybe_sent` says whether the
-     * server may have run the command. */
+     * server may have run the command. It ignores a renewal's copy on a silent connection, which does no harm. */
     void (*done)(hf__command *command, redisReply *reply, const hf_error *err);
     void *owner;
     bool  blocks;     /* WAIT: later commands are held back until its reply, as Valkey 9 may leave them unread */

@@ -89,7 +89,7 @@ static void step_member(driver *d, member *m)
 }
 
 /* Sends the commands that completions submitted in this iteration, before the thread waits. */
-static void flush_all(const driver *d)
+static void flush_all(driver *d)
 {
     for (size_t i = 0; i < d->group->count; i++) {
         hf__multiplexer *mux = d->members[i].mux;
@@ -97,6 +97,7 @@ static void flush_all(const driver *d)
             continue;
         pthread_mutex_lock(&mux->mutex);
         hf__multiplexer_flush(mux);
+        update_poll(&d->members[i]);
         pthread_mutex_unlock(&mux->mutex);
     }
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Decides which thread does the I/O of multiplexer_io.h. Read multiplexer_state.h first: it has the states and the roles.
+ * Decides which thread does the I/O of multiplexer_io.h. First read the states and roles in multiplexer_state.h.
  *
  * Static functions are called with the mutex held, unless they take it themselves. They may release it temporarily.
  */
@@ -42,7 +42,7 @@ static bool is_busy(const hf__multiplexer *mux)
  * if data is unsent. */
 static int64_t loop_poll_for(hf__multiplexer *mux, struct pollfd *want)
 {
-    int64_t due_us = mux->queue.due_us, stall_us, stale_us;
+    int64_t due_us = mux->queue.due_us, stale_us;
 
     want->fd = -1;
     if (mux->conn == NULL || (mux->leading && !mux->unsent))
@@ -60,9 +60,8 @@ static int64_t loop_poll_for(hf__multiplexer *mux, struct pollfd *want)
         want->events |= POLLIN;
     if (want->events != 0)
         want->fd = hf__connection_fd(mux->conn);
-    stall_us = hf__after_ms(mux->last_reply_us, mux->config->server_timeout_ms);
-    if (!mux->leading && mux->queue.head < mux->queue.sent && stall_us < due_us)
-        due_us = stall_us;
+    if (!mux->leading)
+        due_us = MIN(due_us, hf__mux_silent_from_us(mux));
     if (!mux->leading && stale_us < due_us)
         due_us = stale_us;
     if (!mux->leading && is_busy(mux) && mux->last_reply_us + GATHER_US > hf__now_us())
@@ -102,7 +101,7 @@ static bool loop_is_prepared(hf__multiplexer *mux)
     return mux->plan.reads && mux->queue.sent == mux->queue.tail && mux->plan.due_us <= loop_poll_for(mux, &want);
 }
 
-/* Does the I/O that is possible without a wait. The caller sees to it that the event loop knows of work that is left. */
+/* Does the I/O that is possible without a wait. The caller leaves the remaining work to the event loop. */
 static void lead_once(hf__multiplexer *mux)
 {
     HF_ASSERT(!mux->leading, "there is one leader at most");
@@ -358,7 +357,9 @@ static void drive(hf__multiplexer *mux, const atomic_bool *finished, const int64
             break;
 
         if (late || mux->closing || mux->queue.head == mux->queue.tail) {
-            /* Another thread is about to call the command's done(). */
+            /* Another thread is about to call the command's done(). This one may then leave without the mutex. */
+            if (hf__mux_has_work(mux) && !mux->closing)
+                hf__multiplexer_pass_lead(mux);
             unlocked = follow(mux, finished, now_us + RECHECK_US);
         } else if (mux->leading) {
             unlocked = follow(mux, finished, *until_us);

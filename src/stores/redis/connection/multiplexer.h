@@ -7,8 +7,8 @@
  * (leader/followers). The event loop reads the replies that no thread drives.
  *
  * A command that reaches its deadline completes without a reply. Its late reply is discarded, and the connection
- * stays open. The multiplexer gives up a connection only if the server is silent for a whole server timeout or sends
- * invalid RESP. It resets the connection, so that the server does not run commands that are still in transit. A
+ * stays open. The multiplexer gives up a connection if it fails, or if the server is silent for a whole server timeout.
+ * It resets the connection, so that the server does not run commands that are still in transit. A
  * silent connection is kept until a new one is open: attempts may still arrive through it, so releases are sent
  * there too. The server may also just be slow. So a renewal still gets its reply from there, and if no new connection
  * opens, the old one is used again for the sake of renewals once it has answered everything.

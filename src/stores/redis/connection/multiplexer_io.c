@@ -44,9 +44,8 @@ static bool may_follow(enum hf__mux_state from, enum hf__mux_state to)
     case HF__MUX_SILENT:
         return to == HF__MUX_MOVED || to == HF__MUX_CLOSED;
     case HF__MUX_MOVED:
-        return to == HF__MUX_CLOSED;
     case HF__MUX_CALLED_OFF:
-        return to == HF__MUX_CLOSED || to == HF__MUX_DOWN;
+        return to == HF__MUX_CLOSED;
     }
     return false;
 }
@@ -237,8 +236,9 @@ void hf__multiplexer_send_releases_on_previous(hf__multiplexer *mux, hf__command
             drop_previous(mux); /* further releases would only pile up */
 }
 
-/* Whether to keep the connection after it was given up. An undo on it may arrive late, which Redlock cannot allow:
- * there a claim tries again after a round has undone its votes. An older one that a renewal awaits answers first. */
+/* Whether a silent connection becomes `previous`, instead of being reset. There are two reasons against that:
+ *  - It carries an undo, by which Redlock takes back a vote. The claim tries again, so the undo must not come late.
+ *  - A renewal still awaits its reply on the present `previous`, which is older and will answer first. */
 static bool is_worth_keeping(const hf__multiplexer *mux)
 {
     if (mux->undone > mux->queue.head)
@@ -246,9 +246,9 @@ static bool is_worth_keeping(const hf__multiplexer *mux)
     return mux->state == HF__MUX_SILENT && !hf__pipeline_awaits_late(&mux->queue);
 }
 
-/* The leader tears down a connection that was given up. Sent commands fail with an unknown outcome, and unsent ones wait for
- * the next connection. The reset comes first, so that the server does not run commands that it has not read yet. A
- * silent connection is kept. */
+/* The leader tears down a connection that was given up. Sent commands fail with an unknown outcome, and unsent ones
+ * wait for the next connection. The reset comes first, so that the server does not run commands that it has not read
+ * yet. A silent connection is kept. */
 static void tear_down(hf__multiplexer *mux)
 {
     hf__connection *conn = mux->conn, *to_reset = conn;
@@ -427,6 +427,10 @@ static void continue_connect(hf__multiplexer *mux, int64_t until_us)
         set_stale_if_silent(mux);
     if (state >= 0)
         return;
+    if (mux->state == HF__MUX_CALLED_OFF) { /* the failure says nothing about the new server */
+        forget_conn(mux, HF__MUX_CLOSED);
+        return;
+    }
     forget_conn(mux, HF__MUX_DOWN);
     mux->cause = err;
     pause_or_fail(mux);
@@ -561,13 +565,10 @@ static bool dispatch_replies(hf__multiplexer *mux)
 static void receive(hf__multiplexer *mux, int64_t until_us)
 {
     hf__connection *conn = mux->conn;
-    bool            waits = mux->queue.head < mux->queue.sent;
-    int64_t         stall_us = hf__after_ms(mux->last_reply_us, mux->config->server_timeout_ms);
     hf_error        err;
     int             filled;
 
-    if (waits && stall_us < until_us)
-        until_us = stall_us;
+    until_us = MIN(until_us, hf__mux_silent_from_us(mux));
     pthread_mutex_unlock(&mux->mutex);
     filled = hf__connection_fill(conn, until_us, &err);
     pthread_mutex_lock(&mux->mutex);
@@ -583,7 +584,7 @@ static void receive(hf__multiplexer *mux, int64_t until_us)
         return;
     }
     set_stale_if_silent(mux);
-    if (mux->queue.head < mux->queue.sent && hf__now_us() >= stall_us) {
+    if (hf__now_us() >= hf__mux_silent_from_us(mux)) {
         hf__fail(&err, HF_EUNREACHABLE, "the Redis server %s did not answer for %lld ms", mux->address,
                  (long long)mux->config->server_timeout_ms);
         hf__multiplexer_give_up(mux, HF__MUX_SILENT, &err);

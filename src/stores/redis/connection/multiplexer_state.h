@@ -26,6 +26,7 @@
 
 #include "base/os/poll.h"
 #include "base/os/wakeup.h"
+#include "base/time/clock.h"
 #include "stores/redis/connection/multiplexer.h"
 #include "stores/redis/connection/park.h"
 #include "stores/redis/connection/pipeline.h"
@@ -55,8 +56,8 @@ enum hf__follower_state {
 enum hf__mux_state : unsigned char {
     /* There is no connection, and no command is on its way. The leader opens one if a command is queued. */
     HF__MUX_CLOSED,
-    /* Like CLOSED, after an attempt to connect has failed. While the next one is not allowed yet, commands fail at once
-     * instead of waiting for it. */
+    /* Like CLOSED, after an attempt to connect has failed. While the next one is not allowed yet, commands fail at
+     * once, unless Sentinel may announce a new address or they await a reply on `previous`. */
     HF__MUX_DOWN,
     /* The leader connects and runs the handshake. Commands stay in the queue. */
     HF__MUX_OPENING,
@@ -64,7 +65,7 @@ enum hf__mux_state : unsigned char {
      * `previous` back into use. If it turns out that the server has closed an idle connection, CLOSED follows. */
     HF__MUX_OPEN,
 
-    /* It was OPEN, and has failed or was dropped. Replies that the leader has already read still count. */
+    /* It was OPEN, and has failed or was dropped. Replies that the leader is just passing on still count. */
     HF__MUX_BROKEN,
     /* It was OPEN, and the server has not answered for a server timeout. Its commands may still arrive there, so the
      * socket is left intact, and may become `previous`. */
@@ -122,7 +123,7 @@ struct hf__multiplexer {
         uint64_t undriven;       /* queue position after the last command that relies on it */
     } plan;
 
-    /* See lending.h. */
+    /* See lending.h. While it is active, the event loop polls nothing, and plans only its end and the deadlines. */
     struct {
         bool    is_active; /* `conn` is in `borrower` */
         int64_t until_us;
@@ -145,6 +146,14 @@ static inline bool hf__mux_is_unfinished(const hf__multiplexer *mux)
 static inline bool hf__mux_has_opened(const hf__multiplexer *mux)
 {
     return mux->conn != nullptr && !hf__mux_is_unfinished(mux);
+}
+
+/* When the server counts as silent, unless a reply comes first. */
+static inline int64_t hf__mux_silent_from_us(const hf__multiplexer *mux)
+{
+    if (mux->queue.head == mux->queue.sent)
+        return HF_NEVER_US;
+    return hf__after_ms(mux->last_reply_us, mux->config->server_timeout_ms);
 }
 
 /* Whether a leader has something to do. */

@@ -10,6 +10,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "stores/redis/connection/group.h"
 #include "stores/redis/connection/multiplexer_state.h"
 #include "stores/redis/unit_fixture.h"
 
@@ -515,6 +516,81 @@ static void a_silent_connection_is_dropped_once_closed(void **state)
     proxy_end(p);
 }
 
+/* The leader reports a stale address right after a failed handshake, without the mutex. Other reports hold it. */
+static void switch_server_once(void *arg, const hf__hosts *)
+{
+    fixture        *f = arg;
+    struct timespec soon;
+
+    timespec_get(&soon, TIME_UTC);
+    soon.tv_sec++;
+    if (pthread_mutex_timedlock(&f->mux->mutex, &soon) != 0)
+        return;
+    pthread_mutex_unlock(&f->mux->mutex);
+    f->endpoint.on_stale = nullptr;
+    hf__multiplexer_switch_server(f->mux, &(hf_error){.status = HF_EUNREACHABLE, .text = "moved"});
+}
+
+static void a_failed_handshake_with_the_old_master_fails_no_command(void **)
+{
+    proxy  *p = proxy_start(redis_upstream(fixture_server));
+    fixture f;
+
+    fixture_open_proxy(&f, p);
+    hf__multiplexer_free(f.mux);
+    f.endpoint.on_stale = switch_server_once;
+    f.endpoint.arg = &f;
+    proxy_add(p, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_CUT, .times = 1});
+    assert_int_equal(hf__multiplexer_new_lazy(&f.mux, &f.config, &f.endpoint, &f.env, f.loop, nullptr), HF_OK);
+    assert_true(fixture_echo(&f, PATIENCE_MS));
+    assert_null(f.endpoint.on_stale);
+    fixture_close(&f);
+    proxy_end(p);
+}
+
+/* Each reply makes the next command, for the other multiplexer. */
+typedef struct rally {
+    hf__command      command;
+    hf__multiplexer *muxes[2];
+    int              left;
+    atomic_bool      finished;
+} rally;
+
+static void hit_back(hf__command *command, redisReply *reply, const hf_error *)
+{
+    rally *r = command->owner;
+
+    if (reply != nullptr && --r->left > 0)
+        hf__multiplexer_submit(r->muxes[r->left % 2], command, true);
+    else
+        atomic_store(&r->finished, true);
+    freeReplyObject(reply);
+}
+
+/* If the driver polled only what was busy before a reply, every other command would lose a tenth of a second. */
+static void a_group_polls_for_a_command_that_a_reply_has_caused(void **)
+{
+    fixture     a, b;
+    atomic_bool never = false;
+    int64_t     until_us = hf__after_ms(hf__now_us(), PATIENCE_MS);
+    rally       r = {.command = {.text = "PING\r\n", .len = 6, .deadline_us = until_us, .done = hit_back, .owner = &r},
+                     .left = 1000};
+
+    fixture_open(&a, redis_url(fixture_server));
+    fixture_open(&b, redis_url(fixture_server));
+    r.muxes[0] = a.mux, r.muxes[1] = b.mux;
+    hf__multiplexer_submit(a.mux, &r.command, true);
+    hf__group_drive(&(hf__group){.muxes = {a.mux, b.mux},
+                                 .count = 2,
+                                 .finished = &r.finished,
+                                 .ready = &never,
+                                 .until_us = until_us,
+                                 .wakeup = HF__WAKEUP_CLOSED});
+    fixture_close(&a);
+    fixture_close(&b);
+    assert_int_equal(r.left, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -534,6 +610,8 @@ int main(void)
         cmocka_unit_test(a_partial_write_is_continued),
         cmocka_unit_test(wait_holds_back_later_commands),
         cmocka_unit_test(a_silent_connection_is_dropped_once_closed),
+        cmocka_unit_test(a_failed_handshake_with_the_old_master_fails_no_command),
+        cmocka_unit_test(a_group_polls_for_a_command_that_a_reply_has_caused),
     };
 
     return cmocka_run_group_tests_name("redis-multiplexer", tests, fixture_start_server, fixture_end_server);
