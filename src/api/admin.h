@@ -6,6 +6,6 @@
 #include <holdfast.h>
 
 /* Returns HF_OK, HF_EFORKED, or HF_EINVALID for a bad name. `name` may be NULL. */
-int hf__target_check(const hf_client *client, const char *name, hf_error *err);
+[[nodiscard]] int hf__target_check(const hf_client *client, const char *name, hf_error *err);
 
 #endif

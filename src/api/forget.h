@@ -7,6 +7,6 @@
 
 /* Removes a job's records and history, but not the marks of its periods. *removed is 1 if the job was known, and
  * `removed` may be NULL. */
-int hf__forget_job(hf_client *client, const char *job, int64_t *removed, hf_error *err);
+[[nodiscard]] int hf__forget_job(hf_client *client, const char *job, int64_t *removed, hf_error *err);
 
 #endif

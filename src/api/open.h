@@ -6,7 +6,8 @@
 #include <holdfast.h>
 
 /* Like hf_open(). With `manual` the client starts no threads, and the caller steps it. */
-int hf__client_open(hf_client **client, const char *url, const hf_client_options *options, bool manual, hf_error *err);
+[[nodiscard]] int hf__client_open(hf_client **client, const char *url, const hf_client_options *options, bool manual,
+                                  hf_error *err);
 
 /* Does the work that is due in a manual client. Returns the time of the next step. */
 int64_t hf__client_step(hf_client *client);

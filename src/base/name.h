@@ -9,10 +9,10 @@
 #define HF_SHOWN_NAMES (HF_SHOWN_NAME + 40) /* with room for the count of the other names */
 
 /* Returns HF_EINVALID unless the name has 1 to HF_NAME_MAX bytes and no NUL. */
-int hf__name_check(const char *name, size_t len, hf_error *err);
+[[nodiscard]] int hf__name_check(const char *name, size_t len, hf_error *err);
 
 /* Returns HF_EINVALID if a user's name or key could be one of Holdfast's own. */
-int hf__name_check_reserved(const char *name, size_t len, hf_error *err);
+[[nodiscard]] int hf__name_check_reserved(const char *name, size_t len, hf_error *err);
 
 /* The order of listings: byte by byte, like strcmp(). */
 int hf__name_compare(const char *a, size_t a_len, const char *b, size_t b_len);

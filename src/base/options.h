@@ -11,6 +11,6 @@
 #include <holdfast.h>
 
 /* Copies the caller's struct `from` (NULL: all defaults) to `to`, of `size` bytes. Returns HF_OK or HF_EINVALID. */
-int hf__options_copy(void *to, size_t size, const void *from, const char *what, hf_error *err);
+[[nodiscard]] int hf__options_copy(void *to, size_t size, const void *from, const char *what, hf_error *err);
 
 #endif

@@ -14,6 +14,6 @@ bool hf__store_is_known(const char *scheme);
 bool hf__store_is_built_in(const hf_store_ops *ops);
 
 /* Replaces an open *store by a trace store that owns it. Returns HF_OK, or HF_EEXHAUSTED with *store unchanged. */
-int hf__store_trace(hf_store **store, hf_error *err);
+[[nodiscard]] int hf__store_trace(hf_store **store, hf_error *err);
 
 #endif

@@ -18,13 +18,13 @@ typedef struct hf__location {
 } hf__location;
 
 /* Creates the folder of stamps if it is missing. Call hf__location_close() whatever this returns. */
-int  hf__location_open(hf__location *location, const char *path, hf_error *err);
-void hf__location_close(hf__location *location);
+[[nodiscard]] int hf__location_open(hf__location *location, const char *path, hf_error *err);
+void              hf__location_close(hf__location *location);
 
 /* Gives `fd` the owner and the permissions of the file. Returns false and sets errno on failure. */
 bool hf__location_copy_access(const hf__location *location, int fd);
 
 /* Reports errno as "cannot <action> <path>". */
-int hf__location_fail(const hf__location *location, const char *action, hf_error *err);
+[[nodiscard]] int hf__location_fail(const hf__location *location, const char *action, hf_error *err);
 
 #endif

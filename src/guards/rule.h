@@ -18,7 +18,7 @@ typedef struct hf__rule {
 } hf__rule;
 
 /* Returns HF_OK or HF_EINVALID. The server checks the names and the expression. */
-int hf__rule_read(hf__rule *rule, const hf_rule *given, hf_error *err);
+[[nodiscard]] int hf__rule_read(hf__rule *rule, const hf_rule *given, hf_error *err);
 
 /* The length of the quoted text, the word or the other character with which `sql` begins. */
 size_t hf__token_length(const char *sql);

@@ -9,6 +9,6 @@
  * Runs the work under these stamps, unless its key is done, and sets the plan's outcome. A plan without a work only
  * looks for the mark, and gets HF_MISMATCH if there is none. `result` is empty, and gets the result's stored form.
  */
-int hf__tx_attempt(const hf__plan *plan, hf__stamps stamps, hf__buffer *result);
+[[nodiscard]] int hf__tx_attempt(const hf__plan *plan, hf__stamps stamps, hf__buffer *result);
 
 #endif

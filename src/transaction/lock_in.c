@@ -161,6 +161,6 @@ int hf_lock_in(hf_db db, const char *const names[], size_t count, int64_t wait_m
     hf__buffer_finish(&plan.call.digests);
     hf__buffer_finish(&plan.call.lists);
     free(plan.joined);
-    hf__session_end(&plan.spare, HF_OK, NULL);
+    (void)hf__session_end(&plan.spare, HF_OK, NULL);
     return hf__session_end(&plan.session, status, err);
 }

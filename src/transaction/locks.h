@@ -14,12 +14,12 @@ typedef struct hf__tx_locks {
 } hf__tx_locks;
 
 /* `job` is the held lock of a periodic job, or NULL. Call hf__tx_locks_release() in any case. */
-int hf__tx_locks_acquire(hf__tx_locks *locks, const hf__plan *plan, hf_lock *job);
+[[nodiscard]] int hf__tx_locks_acquire(hf__tx_locks *locks, const hf__plan *plan, hf_lock *job);
 
 /* Reports no loss, because the guard has protected the transaction. */
 void hf__tx_locks_release(hf__tx_locks *locks);
 
 /* Acquires one lock, and meanwhile keeps the server from closing the program's idle connection. */
-int hf__tx_lock_await(const hf__plan *plan, hf_lock *lock);
+[[nodiscard]] int hf__tx_lock_await(const hf__plan *plan, hf_lock *lock);
 
 #endif

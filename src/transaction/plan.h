@@ -23,7 +23,7 @@ typedef struct hf__plan {
 } hf__plan;
 
 /* Checks the arguments. Returns HF_OK or HF_EINVALID. */
-int hf__plan_complete(hf__plan *plan, const hf_tx_options *options);
+[[nodiscard]] int hf__plan_complete(hf__plan *plan, const hf_tx_options *options);
 
 /* Returns the plan for one period of its job. It refers to `period`. */
 hf__plan hf__plan_for_period(const hf__plan *plan, const hf_period *period);

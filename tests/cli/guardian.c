@@ -82,7 +82,7 @@ static void nothing_outlives_a_guardian_that_died_after_its_fork(void **state)
     guardian_begin(&guardian);
     while (guardian_receive(&guardian, &message) >= 0)
         poll(NULL, 0, 5);
-    guardian_take_over(&guardian, &plan, &(int){0});
+    (void)guardian_take_over(&guardian, &plan, &(int){0});
     pid_t child = read_child();
     bool  gone = kill(child, SIGKILL) != 0 && errno == ESRCH;
     assert_true(gone);
@@ -141,7 +141,7 @@ static void a_loss_counts_although_the_guardian_died_before_it_could_act(void **
     kill(guardian.pid, SIGKILL);
     waitid(P_PID, (id_t)guardian.pid, &(siginfo_t){0}, WEXITED | WNOWAIT);
     guardian_ask(&guardian, GUARDIAN_LOST);
-    guardian_take_over(&guardian, &plan, &(int){0});
+    (void)guardian_take_over(&guardian, &plan, &(int){0});
     assert_int_equal(access("ran", F_OK), -1);
     guardian_finish(&guardian);
 }

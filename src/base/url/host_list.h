@@ -20,9 +20,9 @@ typedef struct hf__host_rules {
 } hf__host_rules;
 
 /* An empty name, or a NULL list, is localhost. Call hf__host_list_free() after a failure too. */
-int  hf__host_list_parse(hf__host_port **hosts, size_t *count, const char *list, const hf__host_rules *rules,
-                         hf_error *err);
-void hf__host_list_free(hf__host_port *hosts, size_t count);
+[[nodiscard]] int hf__host_list_parse(hf__host_port **hosts, size_t *count, const char *list,
+                                      const hf__host_rules *rules, hf_error *err);
+void              hf__host_list_free(hf__host_port *hosts, size_t count);
 
 constexpr size_t HF__HOST_TEXT_SIZE = 272;
 

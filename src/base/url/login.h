@@ -18,8 +18,8 @@ extern const hf__url_option hf__login_options[];
 
 /* Adds the URL's user:password@, which must agree with the options. Without a password, it reads the password file, or
  * else the environment variable. `url` and `variable` may be NULL. */
-int  hf__login_settle(hf__login *login, const hf_url *url, const char *variable, hf_error *err);
-void hf__login_finish(hf__login *login); /* wipes the password */
+[[nodiscard]] int hf__login_settle(hf__login *login, const hf_url *url, const char *variable, hf_error *err);
+void              hf__login_finish(hf__login *login); /* wipes the password */
 
 /* Returns a copy of the password for a new connection ("" if there is none), or NULL if out of memory. Free it with
  * hf__password_wipe(). */

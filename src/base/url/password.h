@@ -14,8 +14,8 @@ typedef struct hf__password hf__password;
 
 /* Reads the first line of the file. HF_OK, HF_EINVALID (the file cannot be read, or its line is too long or
  * has NUL bytes), HF_EEXHAUSTED. */
-int  hf__password_open(hf__password **password, const char *path, hf_error *err);
-void hf__password_close(hf__password *password); /* wipes the password; NULL is allowed */
+[[nodiscard]] int hf__password_open(hf__password **password, const char *path, hf_error *err);
+void              hf__password_close(hf__password *password); /* wipes the password; NULL is allowed */
 
 /* Returns a copy of the current password, or NULL if out of memory. Free it with hf__password_wipe(). */
 char *hf__password_get(hf__password *password);

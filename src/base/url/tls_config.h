@@ -28,8 +28,8 @@ extern const hf__url_option hf__tls_options[];
  * Checks the options against each other, and sets tls->on. `tls_scheme` is the store's scheme for TLS, which the URL
  * may or may not have. If the store has none, it is NULL, and any TLS option turns TLS on.
  */
-int  hf__tls_config_settle(hf__tls_config *tls, const char *scheme, const char *tls_scheme, hf_error *err);
-void hf__tls_config_finish(hf__tls_config *tls);
+[[nodiscard]] int hf__tls_config_settle(hf__tls_config *tls, const char *scheme, const char *tls_scheme, hf_error *err);
+void              hf__tls_config_finish(hf__tls_config *tls);
 
 /* What hf_check() says about it, or NULL if it verifies fully. */
 const char *hf__tls_risk(enum hf__tls_verify verify);

@@ -61,7 +61,7 @@ typedef struct hf__option_group {
  * Applies the first matching row to each option of the URL. Returns HF_EINVALID for an unknown option, a bad value, or
  * two values for one field; or HF_EEXHAUSTED. The caller frees the texts, after a failure too.
  */
-int hf__url_options_read(const hf_url *url, const hf__option_group *groups, hf_error *err);
+[[nodiscard]] int hf__url_options_read(const hf_url *url, const hf__option_group *groups, hf_error *err);
 
 /* Ignores every option. It ends the groups of a caller that reads only some. */
 extern const hf__url_option hf__other_options[];

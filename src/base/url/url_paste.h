@@ -10,6 +10,7 @@
 
 /* Like hf__url_parse(). A scheme for which is_store() returns true is never rewritten, because a program may have
  * registered a store of its own as "valkey". */
-int hf__url_parse_pasted(hf_url *url, const char *text, bool (*is_store)(const char *scheme), hf_error *err);
+[[nodiscard]] int hf__url_parse_pasted(hf_url *url, const char *text, bool (*is_store)(const char *scheme),
+                                       hf_error *err);
 
 #endif

@@ -36,6 +36,6 @@ void hf__call(hf_client *client, hf_request *request, hf_request *next, hf__besi
 
 /* The same for a list, break or check, whose name ends with NUL. It sets the deadline: one server timeout from now.
  * Returns the request's status, or HF_ECLOSED. */
-int hf__call_admin(hf_client *client, hf_request *request, hf_error *err);
+[[nodiscard]] int hf__call_admin(hf_client *client, hf_request *request, hf_error *err);
 
 #endif

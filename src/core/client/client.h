@@ -93,17 +93,17 @@ void hf__client_ref(hf_client *client);
 void hf__client_unref(hf_client *client);
 
 /* Under the mutex. These bracket a call that may use the store. Entering returns HF_OK or HF_ECLOSED. */
-int  hf__client_enter(hf_client *client, hf_error *err);
-void hf__client_leave(hf_client *client);
+[[nodiscard]] int hf__client_enter(hf_client *client, hf_error *err);
+void              hf__client_leave(hf_client *client);
 
 /* Returns HF_EUNSUPPORTED, with the store's reason for lacking `what`. */
-int hf__client_unsupported(const hf_client *client, const char *what, hf_error *err);
+[[nodiscard]] int hf__client_unsupported(const hf_client *client, const char *what, hf_error *err);
 
 /* Adds the server timeout to the message of a failure, if the call that began at begun_us has waited for the store. */
 void hf__client_name_timeout(const hf_client *client, int64_t begun_us, hf_error *err);
 
 /* Returns HF_EFORKED in a forked child, otherwise HF_OK. */
-int hf__client_check_fork(const hf_client *client, hf_error *err);
+[[nodiscard]] int hf__client_check_fork(const hf_client *client, hf_error *err);
 
 /* Under the mutex, after a successful release. Records how long the client must stay open for its keep_ms. */
 void hf__client_note_release(hf_client *client, const hf_request *release, int64_t now_us);

@@ -51,6 +51,6 @@ void hf__mark_copy(hf__mark *copy, const hf_once_terms *terms, const hf_mark *ma
 
 /* Under the mutex. Returns the acquire's status and fills *err. For HF_DONE, moves the result to the handle.
  * The message names the period, unless that is NULL. */
-int hf__mark_report(hf__mark *mark, hf_lock *lock, const char *period, hf_error *err);
+[[nodiscard]] int hf__mark_report(hf__mark *mark, hf_lock *lock, const char *period, hf_error *err);
 
 #endif

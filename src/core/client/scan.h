@@ -21,6 +21,6 @@ typedef struct hf__scan {
 } hf__scan;
 
 /* Lists one name, or all if `name` is NULL. */
-int hf__scan_run(hf__scan *scan, const char *name, hf_error *err);
+[[nodiscard]] int hf__scan_run(hf__scan *scan, const char *name, hf_error *err);
 
 #endif

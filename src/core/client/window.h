@@ -77,7 +77,7 @@ void     hf__window_note_sign(hf_client *client, int sign, int64_t now_us);
 int64_t hf__window_wait_until(const hf_client *client, int64_t deadline_us);
 
 /* Says why a request has waited in vain. Returns HF_EUNREACHABLE. */
-int hf__window_fail(const hf_client *client, int64_t now_us, hf_error *err);
+[[nodiscard]] int hf__window_fail(const hf_client *client, int64_t now_us, hf_error *err);
 
 /* A part of the renewer's step. Admits what has room and a probe that is due, and returns when the next may be. */
 int64_t hf__window_step(hf_client *client, int64_t now_us);

@@ -6,6 +6,7 @@
 #include "core/machines/acquire.h"
 
 /* Implements hf_acquire() for a single lock. `bounds` may be NULL. */
-int hf__acquire_blocking(hf_lock *lock, int64_t wait_ms, const hf__bounds *bounds, hf_grant *grant, hf_error *err);
+[[nodiscard]] int hf__acquire_blocking(hf_lock *lock, int64_t wait_ms, const hf__bounds *bounds, hf_grant *grant,
+                                       hf_error *err);
 
 #endif

@@ -441,10 +441,10 @@ int hf__all_cancel(hf_lock *lock)
 
 void hf__all_free(hf_lock *lock)
 {
-    hf__all_cancel(lock);
+    (void)hf__all_cancel(lock);
     hf__worker_cancel(lock);
     for (unsigned levels = lock->all->levels; levels > 0; levels--)
-        hf__all_release(lock, NULL);
+        (void)hf__all_release(lock, NULL); /* the renewer repeats a release that fails */
     pthread_mutex_destroy(&lock->all->mutex);
     free(lock->all);
     free(lock);

@@ -8,9 +8,9 @@
 /* These run under the mutex, between hf__client_enter() and hf__client_leave(). They unlock it for one request. */
 
 /* Implements hf_detach() for valid arguments. */
-int hf__detach(hf_lock *lock, int64_t lease_ms, char token[HF_TOKEN_SIZE], hf_error *err);
+[[nodiscard]] int hf__detach(hf_lock *lock, int64_t lease_ms, char token[HF_TOKEN_SIZE], hf_error *err);
 
 /* Gives the token's grant to a new handle that was made to match it. `grant` may be NULL. */
-int hf__attach(hf_lock *lock, const hf__token *token, hf_grant *grant, hf_error *err);
+[[nodiscard]] int hf__attach(hf_lock *lock, const hf__token *token, hf_grant *grant, hf_error *err);
 
 #endif

@@ -12,8 +12,8 @@ typedef struct hf__series {
     hf_error   err;
 } hf__series;
 
-bool hf__series_run(hf__series *s, hf_request *request);
-int  hf__series_end(const hf__series *s, hf_error *err);
+bool              hf__series_run(hf__series *s, hf_request *request);
+[[nodiscard]] int hf__series_end(const hf__series *s, hf_error *err);
 
 /* An account may be limited to some names, as by resourceNames on Kubernetes. The others then count as absent. */
 void hf__series_ignore_refusal(hf__series *s);

@@ -11,6 +11,7 @@ struct hf__held_grant;
 
 /* Under the mutex. Adds a level to `held` through `lock`, which has the same name. Fills *grant or *err and returns
  * the status. */
-int hf__reenter(struct hf__held_grant *held, hf_lock *lock, int64_t now_us, hf_grant *grant, hf_error *err);
+[[nodiscard]] int hf__reenter(struct hf__held_grant *held, hf_lock *lock, int64_t now_us, hf_grant *grant,
+                              hf_error *err);
 
 #endif

@@ -21,6 +21,6 @@ void hf__unconfirmed_end(hf__held_grant *held);
 void hf__unconfirmed_free(hf_lock *lock);
 
 /* Implements hf_await_release() for a single lock. */
-int hf__unconfirmed_await(hf_lock *lock, int64_t until_us, hf_error *err);
+[[nodiscard]] int hf__unconfirmed_await(hf_lock *lock, int64_t until_us, hf_error *err);
 
 #endif

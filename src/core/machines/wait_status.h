@@ -15,12 +15,12 @@ void hf__note_period_end(hf_error *err);
 [[nodiscard]] bool hf__store_awaits_replicas(const hf_client *client);
 
 /* Says so in `err`. Returns HF_ENOQUORUM. */
-int hf__fail_unconfirmed(const hf_client *client, hf_error *err);
+[[nodiscard]] int hf__fail_unconfirmed(const hf_client *client, hf_error *err);
 
 /* Under the mutex. Sets the gauges `unanswered` and `unconfirmed`. */
 void hf__count_delayed_acquires(const hf_client *client, hf_snapshot *stats);
 
 /* Implements hf_wait_status() for a single lock. */
-int hf__acquire_wait_status(hf_lock *lock, hf_error *err);
+[[nodiscard]] int hf__acquire_wait_status(hf_lock *lock, hf_error *err);
 
 #endif

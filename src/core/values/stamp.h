@@ -12,12 +12,12 @@ typedef struct hf__issue {
 } hf__issue;
 
 /* Removes the option "epoch" from the URL, so that no store sees it. Returns HF_OK or HF_EINVALID. */
-int hf__epoch_take(int64_t *epoch, hf_url *url, hf_error *err);
+[[nodiscard]] int hf__epoch_take(int64_t *epoch, hf_url *url, hf_error *err);
 
 /* Returns the fence that callers see for a store's fence. */
 int64_t hf__fence_in_epoch(int64_t fence, int64_t epoch);
 
 /* Returns HF_OK, or HF_EUNSUPPORTED with the reason why this grant has no stamp. */
-int hf__stamp_format(char stamp[HF_STAMP_SIZE], const hf_claim *claim, hf__issue issue, hf_error *err);
+[[nodiscard]] int hf__stamp_format(char stamp[HF_STAMP_SIZE], const hf_claim *claim, hf__issue issue, hf_error *err);
 
 #endif

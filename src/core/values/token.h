@@ -23,6 +23,6 @@ typedef struct hf__token {
 void hf__token_format(char text[HF_TOKEN_SIZE], const hf_claim *claim, hf__issue issue, int64_t not_after_us);
 
 /* Ignores white space around the text. Returns HF_OK or HF_EINVALID. The caller checks the ranges of the numbers. */
-int hf__token_parse(hf__token *token, const char *text, hf_error *err);
+[[nodiscard]] int hf__token_parse(hf__token *token, const char *text, hf_error *err);
 
 #endif

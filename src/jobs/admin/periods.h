@@ -6,9 +6,10 @@
 #include "core/client/scan.h"
 
 /* Implements hf_break() for valid arguments. Any name may turn out to be a job's. */
-int hf__job_break(hf_client *client, const char *name, const char *claim, int64_t *removed, hf_error *err);
+[[nodiscard]] int hf__job_break(hf_client *client, const char *name, const char *claim, int64_t *removed,
+                                hf_error *err);
 
 /* Runs the scan on the periods of `name` (job.h). It reports nothing if the name is not a job's. */
-int hf__job_scan_periods(hf__scan *scan, const char *name, hf_error *err);
+[[nodiscard]] int hf__job_scan_periods(hf__scan *scan, const char *name, hf_error *err);
 
 #endif

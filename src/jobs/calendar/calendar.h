@@ -17,8 +17,9 @@ typedef struct hf__calendar {
 } hf__calendar;
 
 /* Returns HF_OK, HF_EINVALID or HF_EEXHAUSTED. The caller frees the calendar even after a failure. */
-int  hf__calendar_new(hf__calendar **calendar, const char *every, const char *zone, int64_t offset_ms, hf_error *err);
-void hf__calendar_free(hf__calendar *calendar);
+[[nodiscard]] int hf__calendar_new(hf__calendar **calendar, const char *every, const char *zone, int64_t offset_ms,
+                                   hf_error *err);
+void              hf__calendar_free(hf__calendar *calendar);
 
 /* Returns the length_ms of a calendar whose `every` is a length of time, and 0 for any other text. */
 int64_t hf__calendar_length_ms(const char *every);

@@ -12,6 +12,6 @@ bool hf__cron_is_meant(const char *text);
 int hf__cron_parse(hf__cron *cron, const char *text, hf_error *err);
 
 /* Returns HF_EINVALID if the expression has no more times in this zone. */
-int hf__cron_check_zone(const hf__cron *cron, const hf__zone *zone, hf_error *err);
+[[nodiscard]] int hf__cron_check_zone(const hf__cron *cron, const hf__zone *zone, hf_error *err);
 
 #endif

@@ -18,11 +18,11 @@ typedef struct hf__zone {
 } hf__zone;
 
 /* NULL or "local" is $TZ, or else the host's zone. Returns HF_OK, HF_EINVALID or HF_EEXHAUSTED. Always finish it. */
-int  hf__zone_load(hf__zone *zone, const char *name, hf_error *err);
-void hf__zone_finish(hf__zone *zone);
+[[nodiscard]] int hf__zone_load(hf__zone *zone, const char *name, hf_error *err);
+void              hf__zone_finish(hf__zone *zone);
 
 /* The same, but NULL is $CRON_TZ if that is set. Cron then starts the job by that zone. */
-int hf__zone_load_for_job(hf__zone *zone, const char *name, hf_error *err);
+[[nodiscard]] int hf__zone_load_for_job(hf__zone *zone, const char *name, hf_error *err);
 
 /* Returns $CRON_TZ, or NULL if it is unset or empty. */
 const char *hf__zone_of_cron(void);

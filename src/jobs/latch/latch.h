@@ -59,7 +59,7 @@ struct hf_latch {
 bool hf__work_init(hf__work *work, const char *name, const hf__period *period, int64_t begun_ms,
                    const hf__consumer *consumer);
 
-void hf__latch_init(hf_latch *latch, hf_client *client);
-int  hf__latch_wait(hf_latch *latch, hf_error *err);
+void              hf__latch_init(hf_latch *latch, hf_client *client);
+[[nodiscard]] int hf__latch_wait(hf_latch *latch, hf_error *err);
 
 #endif

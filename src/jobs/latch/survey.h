@@ -24,6 +24,6 @@ typedef struct hf__survey {
 } hf__survey;
 
 /* Sorts the items. Returns HF_OK, HF_CANCELLED or a failure. */
-int hf__survey_run(hf__survey *survey, hf__survey_item *items, size_t count, hf_error *err);
+[[nodiscard]] int hf__survey_run(hf__survey *survey, hf__survey_item *items, size_t count, hf_error *err);
 
 #endif

@@ -10,7 +10,7 @@
 
 #include <holdfast.h>
 
-int hf__job_check(hf_client *client, const char *job, const hf_timetable *timetable, int64_t within_ms, int misses,
-                  hf_due *due, hf_error *err);
+[[nodiscard]] int hf__job_check(hf_client *client, const char *job, const hf_timetable *timetable, int64_t within_ms,
+                                int misses, hf_due *due, hf_error *err);
 
 #endif

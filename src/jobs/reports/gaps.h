@@ -5,7 +5,7 @@
 
 #include <holdfast.h>
 
-int hf__job_gaps(hf_client *client, const char *job, const hf_timetable *timetable, hf_gap_fn *each, void *arg,
-                 hf_error *err);
+[[nodiscard]] int hf__job_gaps(hf_client *client, const char *job, const hf_timetable *timetable, hf_gap_fn *each,
+                               void *arg, hf_error *err);
 
 #endif

@@ -5,6 +5,6 @@
 
 #include <holdfast.h>
 
-int hf__job_list(hf_client *client, const char *name, hf_job_fn *each, void *arg, hf_error *err);
+[[nodiscard]] int hf__job_list(hf_client *client, const char *name, hf_job_fn *each, void *arg, hf_error *err);
 
 #endif

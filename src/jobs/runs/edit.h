@@ -35,6 +35,6 @@ hf__held_grant *hf__job_edit_probe(const hf__job_acquire *job);
 /* Takes the mark that the probe has met, which is all zero if there was none. Returns HF_DONE if the work is done: the
  * handle then has the earlier period, and *mark is the answer. Returns a failure for a zone that differs (zone.h).
  * Otherwise it chooses the next step, and returns HF_OK. */
-int hf__job_edit_take(hf__job_acquire *job, hf__mark *mark, hf_error *err);
+[[nodiscard]] int hf__job_edit_take(hf__job_acquire *job, hf__mark *mark, hf_error *err);
 
 #endif

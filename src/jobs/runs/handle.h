@@ -6,6 +6,6 @@
 #include <holdfast.h>
 
 /* Does nothing without `every`. After a failure, the caller frees the handle. */
-int hf__job_apply_options(hf_lock *lock, const hf_once_options *once, hf_error *err);
+[[nodiscard]] int hf__job_apply_options(hf_lock *lock, const hf_once_options *once, hf_error *err);
 
 #endif

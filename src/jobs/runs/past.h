@@ -29,6 +29,6 @@ hf__held_grant *hf__job_past_probe(const hf__job_acquire *job);
 
 /* Takes the mark that the probe has met, which is all zero if there was none or access was denied. Returns HF_DONE with
  * the answer in *mark, or HF_EINVALID. Otherwise it chooses the next step, and returns HF_OK. */
-int hf__job_past_take(hf__job_acquire *job, hf__mark *mark, bool was_denied, hf_error *err);
+[[nodiscard]] int hf__job_past_take(hf__job_acquire *job, hf__mark *mark, bool was_denied, hf_error *err);
 
 #endif

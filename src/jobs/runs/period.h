@@ -14,7 +14,7 @@ void hf__job_acquire_init(hf__job_acquire *job, hf_lock *lock, int64_t begun_us)
 hf__held_grant *hf__job_acquire_claim(const hf__job_acquire *job, int64_t now_us);
 
 /* Call when an attempt on the period has met no mark. Fails if one may have come and expired since the last look. */
-int hf__job_acquire_saw_undone(hf__job_acquire *job, int64_t sent_us, int64_t now_us, hf_error *err);
+[[nodiscard]] int hf__job_acquire_saw_undone(hf__job_acquire *job, int64_t sent_us, int64_t now_us, hf_error *err);
 
 /* A request that the acquire can do without gets only a part of the time and of the lease. So if its reply is lost,
  * enough is left for the confirmation. */

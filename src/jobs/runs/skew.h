@@ -14,6 +14,6 @@ void hf__job_skew_note(hf__job_acquire *job, const hf_request *attempt, int64_t 
 
 /* Takes the claim on the period when it is granted, and lets its mark outlast the period by the store's clock too.
  * Returns HF_OK or HF_EINVALID. */
-int hf__job_skew_check(const hf__job_acquire *job, hf__held_grant *claim, int64_t now_us, hf_error *err);
+[[nodiscard]] int hf__job_skew_check(const hf__job_acquire *job, hf__held_grant *claim, int64_t now_us, hf_error *err);
 
 #endif

@@ -20,6 +20,6 @@
 bool hf__job_zone_is_unchecked(const hf__job_acquire *job);
 
 /* Takes the writer of the record, which is all zero if there is none. Returns HF_OK or HF_EINVALID. */
-int hf__job_zone_check(hf__job_acquire *job, const hf_holder *writer, hf_error *err);
+[[nodiscard]] int hf__job_zone_check(hf__job_acquire *job, const hf_holder *writer, hf_error *err);
 
 #endif

@@ -19,6 +19,6 @@ typedef struct hf__history {
 void hf__job_history_read(hf__series *s, const char *job, int limit, hf__history *history);
 
 /* Implements hf_list_runs() for valid arguments. */
-int hf__job_history(hf_client *client, const char *job, hf_run_fn *each, void *arg, hf_error *err);
+[[nodiscard]] int hf__job_history(hf_client *client, const char *job, hf_run_fn *each, void *arg, hf_error *err);
 
 #endif

@@ -40,7 +40,7 @@ struct hf__event_source {
 };
 
 /* Starts the thread. Returns HF_OK or HF_EEXHAUSTED. */
-int hf__event_loop_open(hf__event_loop **loop, const char *thread_name, hf_error *err);
+[[nodiscard]] int hf__event_loop_open(hf__event_loop **loop, const char *thread_name, hf_error *err);
 
 /* Call after all sources have been removed. NULL is allowed. */
 void hf__event_loop_close(hf__event_loop *loop);

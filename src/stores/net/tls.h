@@ -19,11 +19,11 @@ typedef struct hf__tls hf__tls;
 
 /* The certificate must match `host`, or config->tls_name if that is set. Returns HF_OK, HF_EINVALID (a file named in
  * the URL is unusable) or HF_EEXHAUSTED. */
-int  hf__tls_new(hf__tls **tls, const hf__tls_config *config, const char *host, hf_error *err);
-void hf__tls_free(hf__tls *tls); /* NULL is allowed */
+[[nodiscard]] int hf__tls_new(hf__tls **tls, const hf__tls_config *config, const char *host, hf_error *err);
+void              hf__tls_free(hf__tls *tls); /* NULL is allowed */
 
 /* Advances the handshake. Returns 1 when it is done, 0 if it needs data from the peer, or HF_EREFUSED. */
-int hf__tls_handshake(hf__tls *tls, const char *address, hf_error *err);
+[[nodiscard]] int hf__tls_handshake(hf__tls *tls, const char *address, hf_error *err);
 
 /* Passes in bytes from the socket. Returns false if out of memory. */
 bool hf__tls_feed(hf__tls *tls, const void *bytes, size_t len);

@@ -15,7 +15,7 @@ typedef struct hf__redis_store {
 } hf__redis_store;
 
 /* Opens a store whose config and event loop are set. If deadline_us is 0, the first command connects. */
-int hf__redis_start(hf__redis_store *store, int64_t deadline_us, hf_error *err);
+[[nodiscard]] int hf__redis_start(hf__redis_store *store, int64_t deadline_us, hf_error *err);
 
 /* Undoes hf__redis_start(), and completes all pending requests. */
 void hf__redis_stop(hf__redis_store *store);

@@ -24,12 +24,12 @@
 
 /* Parses the URL without connecting. `env` and `loop` must outlive the store. On failure it returns HF_EINVALID or
  * HF_EEXHAUSTED and sets *store to NULL. */
-int  hf__redlock_server_open(hf_store **store, const hf_url *url, const hf_store_env *env, hf__event_loop *loop,
-                             hf_error *err);
+[[nodiscard]] int hf__redlock_server_open(hf_store **store, const hf_url *url, const hf_store_env *env,
+                                          hf__event_loop *loop, hf_error *err);
 /* Completes pending requests and rejects new ones. Completions may use other servers, so shut all down before
  * closing any. */
-void hf__redlock_server_shutdown(hf_store *store);
-void hf__redlock_server_close(hf_store *store); /* NULL is allowed */
+void              hf__redlock_server_shutdown(hf_store *store);
+void              hf__redlock_server_close(hf_store *store); /* NULL is allowed */
 
 hf__multiplexer *hf__redlock_server_mux(hf_store *store);
 

@@ -53,7 +53,7 @@ void hf__listing_find_holders(hf__listing *listing);
 
 /* Ends a page that was read with `status`. If that is HF_OK and no item is missing, it sorts the items, gives the
  * waiters their places, and calls the request's callback. It always clears the listing, and returns the status. */
-int hf__listing_deliver(hf__listing *listing, hf_request *request, int status);
+[[nodiscard]] int hf__listing_deliver(hf__listing *listing, hf_request *request, int status);
 
 /* Whether a listing of all names must report this one (contract 24). */
 bool hf__listing_wants(const hf_request *request, const char *name, size_t len);

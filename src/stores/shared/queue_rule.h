@@ -28,7 +28,7 @@ hf__demand hf__demand_of(enum hf_kind kind, enum hf_mode mode, int64_t limit, in
 hf__demand hf__claim_demand(const hf_claim *claim);
 
 /* Returns HF_EINVALID if the claim would not fit even an idle name. */
-int hf__claim_check_weight(const hf_claim *claim, hf_error *err);
+[[nodiscard]] int hf__claim_check_weight(const hf_claim *claim, hf_error *err);
 
 /* Contract 13. */
 static inline bool hf__demands_conflict(hf__demand a, hf__demand b)

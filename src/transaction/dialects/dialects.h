@@ -6,6 +6,6 @@
 #include "transaction/dialects/scope.h"
 
 /* Returns HF_OK or HF_EINVALID. */
-int hf__scope_dialect_of(hf__session *session, const hf__scope_dialect **dialect);
+[[nodiscard]] int hf__scope_dialect_of(hf__session *session, const hf__scope_dialect **dialect);
 
 #endif

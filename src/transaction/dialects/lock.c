@@ -247,7 +247,7 @@ int hf__lock_in_sqlite(const hf__lock_call *call)
                         "that, lock before the first read, or use BEGIN IMMEDIATE",
                         call->shown);
     while (status == HF_BUSY && hf__wait_left_ms(wait) > 0) {
-        hf__wait_pause(PAUSE_MAX_MS, NULL, NULL);
+        (void)hf__wait_pause(PAUSE_MAX_MS, NULL, NULL); /* only a stop makes it fail */
         status = insert_names(call);
     }
     return status;

@@ -18,13 +18,13 @@ typedef struct hf__lock_call {
 } hf__lock_call;
 
 /* Unless the call has a scope, HF_BUSY leaves the transaction usable. */
-int hf__lock_in_postgresql(const hf__lock_call *call);
-int hf__lock_in_mysql(const hf__lock_call *call);
-int hf__lock_in_sqlite(const hf__lock_call *call);
+[[nodiscard]] int hf__lock_in_postgresql(const hf__lock_call *call);
+[[nodiscard]] int hf__lock_in_mysql(const hf__lock_call *call);
+[[nodiscard]] int hf__lock_in_sqlite(const hf__lock_call *call);
 
 /* Each follows a work that ended with `status`, and proves the lock after a success. They return the first failure. */
-int hf__lock_end_on_postgresql(const hf__lock_call *call, int status);
-int hf__lock_end_on_mysql(const hf__lock_call *call, int status);
+[[nodiscard]] int hf__lock_end_on_postgresql(const hf__lock_call *call, int status);
+[[nodiscard]] int hf__lock_end_on_mysql(const hf__lock_call *call, int status);
 
 /* Take-over on MySQL, through a session without a transaction. Adds its outcome to the text of `busy`, and returns
  * whether it has ended a holder. */

@@ -58,15 +58,15 @@ extern const hf__scope_dialect hf__scope_postgresql, hf__scope_mysql, hf__scope_
 void hf__sweep_now_and_then(hf__session *idle, size_t rows);
 
 /* These build the call of a routine in scope->sql, and send it. The nonce is always its first argument. */
-void hf__routine_begin(hf__scope *scope, const char *verb_and_name);
-void hf__routine_add_opening(hf__scope *scope);
-void hf__routine_add_key(hf__scope *scope);
-void hf__routine_add_result(hf__scope *scope);
-void hf__routine_add_number(hf__scope *scope, int number);
-int  hf__routine_send(hf__scope *scope, hf__send_fn *send);
+void              hf__routine_begin(hf__scope *scope, const char *verb_and_name);
+void              hf__routine_add_opening(hf__scope *scope);
+void              hf__routine_add_key(hf__scope *scope);
+void              hf__routine_add_result(hf__scope *scope);
+void              hf__routine_add_number(hf__scope *scope, int number);
+[[nodiscard]] int hf__routine_send(hf__scope *scope, hf__send_fn *send);
 
 /* Acts on a state of the mark, such as "run" or "mismatch". */
-int hf__scope_take_state(hf__scope *scope, const char *state);
+[[nodiscard]] int hf__scope_take_state(hf__scope *scope, const char *state);
 
 /* The same for the answer of an opening, which is in the session's reply. */
 int hf__scope_take_answer(hf__scope *scope);

@@ -30,7 +30,7 @@ static int send_until_free(hf__session *session, hf__send_fn *send, const char *
     int      status;
 
     while ((status = send(session, sql)) == HF_BUSY && hf__wait_left_ms(wait) > 0)
-        hf__wait_pause(PAUSE_MAX_MS, NULL, NULL);
+        (void)hf__wait_pause(PAUSE_MAX_MS, NULL, NULL); /* only a stop makes it fail */
     return status;
 }
 

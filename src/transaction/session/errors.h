@@ -24,14 +24,14 @@ void hf__report_take_over(const char *ended, const char *names);
 
 /* These fill `err` and return its status: for a statement of the work, for one of Holdfast's own, and for a request
  * that contains the COMMIT. */
-int hf__sql_error_of_work(const hf__sql_error *error, hf_error *err);
-int hf__sql_error_of_own(const hf__sql_error *error, hf_error *err);
-int hf__sql_error_of_commit(const hf__sql_error *error, hf_error *err);
+int               hf__sql_error_of_work(const hf__sql_error *error, hf_error *err);
+[[nodiscard]] int hf__sql_error_of_own(const hf__sql_error *error, hf_error *err);
+[[nodiscard]] int hf__sql_error_of_commit(const hf__sql_error *error, hf_error *err);
 
 /* The same for a statement of the installation. */
-int hf__sql_error_of_install(const hf__sql_error *error, hf_error *err);
+[[nodiscard]] int hf__sql_error_of_install(const hf__sql_error *error, hf_error *err);
 
 /* The same for holdfast_lock. `names` are as a message shows them. */
-int hf__sql_error_of_lock(const hf__sql_error *error, const char *names, hf_error *err);
+[[nodiscard]] int hf__sql_error_of_lock(const hf__sql_error *error, const char *names, hf_error *err);
 
 #endif

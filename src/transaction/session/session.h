@@ -18,17 +18,17 @@ typedef struct hf__session {
 } hf__session;
 
 /* The second also refuses a connection that is inside a transaction. Call hf__session_end() in any case. */
-int hf__session_attach(hf__session *session, hf_db db);
-int hf__session_init(hf__session *session, hf_db db);
+[[nodiscard]] int hf__session_attach(hf__session *session, hf_db db);
+[[nodiscard]] int hf__session_init(hf__session *session, hf_db db);
 
 /* Fails if the connection is inside a transaction. */
-int hf__session_require_idle(hf__session *session);
+[[nodiscard]] int hf__session_require_idle(hf__session *session);
 
 /* Returns the failure for a connection that has the transaction of other code. */
-int hf__session_refuse_occupied(hf__session *session);
+[[nodiscard]] int hf__session_refuse_occupied(hf__session *session);
 
 /* Returns `status`, after it has copied a failure to the caller's `err`. */
-int hf__session_end(hf__session *session, int status, hf_error *err);
+[[nodiscard]] int hf__session_end(hf__session *session, int status, hf_error *err);
 
 /* Returns whether the statement has succeeded, and leaves `err` alone. */
 bool hf__session_try(hf__session *session, const char *sql, const hf_param params[], size_t count);
@@ -36,12 +36,14 @@ bool hf__session_try(hf__session *session, const char *sql, const hf_param param
 /* These send statements of Holdfast's own. */
 typedef int hf__send_fn(hf__session *session, const char *sql);
 
-int hf__session_run(hf__session *session, const char *sql);
-int hf__session_run_with(hf__session *session, const char *sql, const hf_param params[], size_t count);
-int hf__session_run_commit(hf__session *session, const char *sql); /* one that commits, and may so end in doubt */
+[[nodiscard]] int hf__session_run(hf__session *session, const char *sql);
+[[nodiscard]] int hf__session_run_with(hf__session *session, const char *sql, const hf_param params[], size_t count);
+[[nodiscard]] int hf__session_run_commit(hf__session *session,
+                                         const char  *sql); /* one that commits, and may so end in doubt */
 
 /* Takes only one round trip where the adapter can. `send_last` sends the request that contains the second statement. */
-int hf__session_run_both(hf__session *session, const char *first, const char *second, hf__send_fn *send_last);
+[[nodiscard]] int hf__session_run_both(hf__session *session, const char *first, const char *second,
+                                       hf__send_fn *send_last);
 
 /* Records that take-over can end the open transaction from now on. */
 void hf__session_expose(hf__session *session);
@@ -50,10 +52,10 @@ void hf__session_expose(hf__session *session);
 void hf__session_note_take_over(hf__session *session, const hf__sql_error *error, hf_error *err);
 
 /* Sends the statements of hf_guard_schema(). */
-int hf__session_run_schema(hf__session *session);
+[[nodiscard]] int hf__session_run_schema(hf__session *session);
 
 /* Runs one of those statements. */
-int hf__session_run_install(hf__session *session, const char *sql);
+[[nodiscard]] int hf__session_run_install(hf__session *session, const char *sql);
 
 /* Rolls back if a transaction is open. */
 void hf__session_roll_back(hf__session *session);
@@ -61,6 +63,6 @@ void hf__session_roll_back(hf__session *session);
 /* Sends a statement such as ROLLBACK. If that fails, it cuts the connection and returns false. It needs no memory. */
 bool hf__session_clean_up(hf__session *session, const char *sql);
 
-int hf__session_out_of_memory(hf__session *session);
+[[nodiscard]] int hf__session_out_of_memory(hf__session *session);
 
 #endif

@@ -24,9 +24,9 @@ int64_t hf__wait_left_in_database_ms(hf__wait wait);
 void hf__wait_exclude(hf__wait *wait, int64_t begun_us);
 
 /* Returns HF_CANCELLED if the stop is requested, otherwise HF_OK. */
-int hf__wait_check_stop(const hf_stop *stop, hf_error *err);
+[[nodiscard]] int hf__wait_check_stop(const hf_stop *stop, hf_error *err);
 
 /* Sleeps for a random time below max_ms, so that rivals do not meet again. Returns as hf__wait_check_stop(). */
-int hf__wait_pause(int64_t max_ms, const hf_stop *stop, hf_error *err);
+[[nodiscard]] int hf__wait_pause(int64_t max_ms, const hf_stop *stop, hf_error *err);
 
 #endif

@@ -10,10 +10,10 @@
 #define HF_NAME_DIGITS 32 /* of a name's SHA-256, as in a stamp */
 
 /* Returns HF_OK or HF_EINVALID. */
-int hf__names_check(const char *const names[], size_t count, hf_error *err);
+[[nodiscard]] int hf__names_check(const char *const names[], size_t count, hf_error *err);
 
 /* Adds the digests to an empty buffer: sorted, without duplicates, and with commas between them. Returns HF_OK,
  * HF_EINVALID or HF_EEXHAUSTED. */
-int hf__digests_of(hf__buffer *list, const char *const names[], size_t count, hf_error *err);
+[[nodiscard]] int hf__digests_of(hf__buffer *list, const char *const names[], size_t count, hf_error *err);
 
 #endif

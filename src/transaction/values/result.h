@@ -12,6 +12,6 @@ bool hf__tx_result_encode(hf__buffer *stored, const void *bytes, size_t len);
 bool hf__tx_result_encode_json(hf__buffer *stored, const char *json);
 
 /* Sets the outcome's result. Returns HF_OK, HF_RESULT_LOST or HF_EEXHAUSTED. */
-int hf__tx_result_decode(const hf__buffer *stored, hf_outcome *outcome, hf_error *err);
+[[nodiscard]] int hf__tx_result_decode(const hf__buffer *stored, hf_outcome *outcome, hf_error *err);
 
 #endif

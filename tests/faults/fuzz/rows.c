@@ -511,7 +511,7 @@ static void fuzz_database_engine(uint8_t choice)
             hf__batch    batch;
             if (hf__db_checkout(&db, HF__POOL_ANY, request.deadline_us, &conn, &batch, &err) != HF_OK)
                 continue;
-            hf__db_sweep(&db, conn, 1000, 1000, request.deadline_us, &err);
+            (void)hf__db_sweep(&db, conn, 1000, 1000, request.deadline_us, &err);
             hf__db_checkin(&db, conn, &batch);
         }
     }
@@ -556,7 +556,7 @@ static void fuzz_sqlite_engine(void)
         NEED(!conn.begun);
         check_result(&request);
         if (choose() < 32)
-            hf__txn_reap(&txn, NAME, sizeof NAME - 1, now_us + 1000000, &wakes, &err);
+            (void)hf__txn_reap(&txn, NAME, sizeof NAME - 1, now_us + 1000000, &wakes, &err);
         NEED(!conn.begun);
     }
     free(wakes.list);

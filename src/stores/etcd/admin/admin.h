@@ -5,9 +5,9 @@
 
 #include "stores/etcd/session/operation.h"
 
-int hf__etcd_list(hf__etcd_op *op, hf_request *request);
-int hf__etcd_list_marks(hf__etcd_op *op, hf_request *request);
-int hf__etcd_break(hf__etcd_op *op, hf_request *request);
-int hf__etcd_check(hf__etcd_op *op, hf_request *request);
+[[nodiscard]] int hf__etcd_list(hf__etcd_op *op, hf_request *request);
+int               hf__etcd_list_marks(hf__etcd_op *op, hf_request *request);
+[[nodiscard]] int hf__etcd_break(hf__etcd_op *op, hf_request *request);
+[[nodiscard]] int hf__etcd_check(hf__etcd_op *op, hf_request *request);
 
 #endif

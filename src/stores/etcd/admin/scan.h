@@ -19,6 +19,6 @@ typedef struct hf__etcd_scan {
 } hf__etcd_scan;
 
 /* Visits the keys with the prefix in order. It passes over the reserved keys, unless the prefix is reserved itself. */
-int hf__etcd_scan_run(hf__etcd_op *op, const hf__etcd_scan *scan);
+[[nodiscard]] int hf__etcd_scan_run(hf__etcd_op *op, const hf__etcd_scan *scan);
 
 #endif

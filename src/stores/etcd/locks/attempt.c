@@ -170,7 +170,7 @@ static bool has_place(const attempt *a)
 /* The answer stands even if the delete fails, because the timer repeats it. */
 static int withdraw(attempt *a, int answer)
 {
-    hf__etcd_claim_remove(a->op, a->claim, NULL);
+    (void)hf__etcd_claim_remove(a->op, a->claim, NULL);
     a->request->verdict.answer = answer;
     return HF_OK;
 }

@@ -5,8 +5,8 @@
 
 #include "stores/etcd/session/operation.h"
 
-int hf__etcd_attempt(hf__etcd_op *op, hf_request *request);
-int hf__etcd_release(hf__etcd_op *op, hf_request *request);
-int hf__etcd_renew(hf__etcd_op *op, hf_request *request);
+[[nodiscard]] int hf__etcd_attempt(hf__etcd_op *op, hf_request *request);
+[[nodiscard]] int hf__etcd_release(hf__etcd_op *op, hf_request *request);
+[[nodiscard]] int hf__etcd_renew(hf__etcd_op *op, hf_request *request);
 
 #endif

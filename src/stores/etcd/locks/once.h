@@ -23,17 +23,17 @@ bool hf__etcd_mark_answers(const hf__etcd_mark *mark, hf_request *request, bool 
 bool hf__etcd_add_first_try(hf__etcd_op *op, const hf_claim *requested, const hf__etcd_mark *mark);
 
 /* Counts a grant, unless the mark already does. Clears *found if the claim's key is gone. */
-int hf__etcd_count_try(hf__etcd_op *op, const hf_claim *requested, hf__etcd_claim *claim, const hf__etcd_mark *mark,
-                       bool *found);
+[[nodiscard]] int hf__etcd_count_try(hf__etcd_op *op, const hf_claim *requested, hf__etcd_claim *claim,
+                                     const hf__etcd_mark *mark, bool *found);
 
 /* Counts a grant that has no key. Sets *written, unless the mark has changed or the name has a claim. */
-int hf__etcd_count_keyless_try(hf__etcd_op *op, const hf_claim *requested, const char *prefix,
-                               const hf__etcd_mark *mark, bool *written);
+[[nodiscard]] int hf__etcd_count_keyless_try(hf__etcd_op *op, const hf_claim *requested, const char *prefix,
+                                             const hf__etcd_mark *mark, bool *written);
 
 /* The first step of a release with `try_end`. `claim` may be NULL. */
-int hf__etcd_end_try(hf__etcd_op *op, const hf_request *request, const hf__etcd_claim *claim);
+[[nodiscard]] int hf__etcd_end_try(hf__etcd_op *op, const hf_request *request, const hf__etcd_claim *claim);
 
 /* A release with `complete`. `claim` may be NULL. */
-int hf__etcd_complete(hf__etcd_op *op, hf_request *request, hf__etcd_claim *claim);
+[[nodiscard]] int hf__etcd_complete(hf__etcd_op *op, hf_request *request, hf__etcd_claim *claim);
 
 #endif

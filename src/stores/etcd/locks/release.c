@@ -60,7 +60,7 @@ static int release_token(hf__etcd_op *op, hf_request *request)
     if (claim == NULL)
         return status;
     if (claim->finished)
-        hf__etcd_lease_revoke(op, claim->lease); /* it has no key now, so a failure does no harm */
+        (void)hf__etcd_lease_revoke(op, claim->lease); /* it has no key now, so a failure does no harm */
     claim->finished = claim->moved = true;
     hf__etcd_claim_return(op, claim);
     return status;

@@ -15,6 +15,6 @@ void hf__etcd_stay_prepare(hf__etcd_op *op, const hf_claim *requested, hf__etcd_
                            const hf__etcd_mark *mark);
 
 /* Sends that transaction, if the request allows it. Sets request->stayed if the conditions hold. */
-int hf__etcd_stay(hf__etcd_op *op, hf_request *request, const hf__etcd_claim *claim);
+[[nodiscard]] int hf__etcd_stay(hf__etcd_op *op, hf_request *request, const hf__etcd_claim *claim);
 
 #endif

@@ -59,7 +59,7 @@ static int move(hf__etcd_op *op, token *t, int64_t lease_ms, bool *moved)
     status = hf__etcd_commit(op);
     *moved = hf__etcd_succeeded(op->call.reply);
     if (*moved)
-        hf__etcd_lease_revoke(op, t->entry->lease); /* it has no key now, so a failure does no harm */
+        (void)hf__etcd_lease_revoke(op, t->entry->lease); /* it has no key now, so a failure does no harm */
     return status;
 }
 

@@ -5,11 +5,11 @@
 
 #include "stores/etcd/session/claim.h"
 
-int hf__etcd_detach(hf__etcd_op *op, hf_request *request);
-int hf__etcd_attach(hf__etcd_op *op, hf_request *request);
-int hf__etcd_token_renew(hf__etcd_op *op, hf_renewal *renewal);
+[[nodiscard]] int hf__etcd_detach(hf__etcd_op *op, hf_request *request);
+[[nodiscard]] int hf__etcd_attach(hf__etcd_op *op, hf_request *request);
+[[nodiscard]] int hf__etcd_token_renew(hf__etcd_op *op, hf_renewal *renewal);
 
 /* Makes a local claim for a release, which the caller must finish and return. *claim is NULL if the grant has ended. */
-int hf__etcd_token_adopt(hf__etcd_op *op, const hf_claim *requested, hf__etcd_claim **claim);
+[[nodiscard]] int hf__etcd_token_adopt(hf__etcd_op *op, const hf_claim *requested, hf__etcd_claim **claim);
 
 #endif

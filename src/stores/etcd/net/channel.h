@@ -58,15 +58,16 @@ typedef struct hf__etcd_call {
 } hf__etcd_call;
 
 /* Does not connect. Call finish after a failure too. */
-int  hf__etcd_channel_init(hf__etcd_channel *channel, const hf__etcd_config *config, int64_t timeout_ms, hf_error *err);
-void hf__etcd_channel_finish(hf__etcd_channel *channel);
+[[nodiscard]] int hf__etcd_channel_init(hf__etcd_channel *channel, const hf__etcd_config *config, int64_t timeout_ms,
+                                        hf_error *err);
+void              hf__etcd_channel_finish(hf__etcd_channel *channel);
 
 /* Fails all calls, now and later. */
 void hf__etcd_channel_stop(hf__etcd_channel *channel);
 
 /* Returns HF_OK, or a failure as errors.h describes it. */
-int  hf__etcd_channel_call(hf__etcd_channel *channel, const char *method, hf__etcd_call *call);
-void hf__etcd_call_finish(hf__etcd_call *call);
+[[nodiscard]] int hf__etcd_channel_call(hf__etcd_channel *channel, const char *method, hf__etcd_call *call);
+void              hf__etcd_call_finish(hf__etcd_call *call);
 
 /* The time that `count` calls in a row take, judged by the last one. */
 int64_t hf__etcd_channel_round_trips_ms(hf__etcd_channel *channel, int64_t count);

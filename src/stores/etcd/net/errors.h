@@ -9,7 +9,7 @@
  * Fills *err and returns its status. err->sys is the gRPC code, and is HF__GRPC_UNAUTHENTICATED whenever a new login
  * may help. HF_EUNREACHABLE means that the call may still take effect, and that another try may succeed.
  */
-int hf__etcd_error(hf_error *err, const char *address, int code, const char *reason);
+[[nodiscard]] int hf__etcd_error(hf_error *err, const char *address, int code, const char *reason);
 
 /* Returns whether the server itself has refused the call with this gRPC code. */
 bool hf__etcd_refused_with(const hf_error *err, int code);

@@ -42,10 +42,10 @@ typedef struct hf__grpc_stream {
 /* Connects by the plan, whose protocol and kind it sets, and waits for the server's settings. Sets plan->turn to that
  * of the winner, or of the last address that was tried. The caller gets one reference. Every wait, now and later, ends
  * when stop_fd (-1: none) is readable. */
-int         hf__grpc_open(hf__grpc **grpc, hf__dial_plan *plan, int stop_fd, hf_error *err);
-hf__grpc   *hf__grpc_ref(hf__grpc *grpc);
-void        hf__grpc_unref(hf__grpc *grpc); /* NULL is allowed */
-const char *hf__grpc_address(const hf__grpc *grpc);
+[[nodiscard]] int hf__grpc_open(hf__grpc **grpc, hf__dial_plan *plan, int stop_fd, hf_error *err);
+hf__grpc         *hf__grpc_ref(hf__grpc *grpc);
+void              hf__grpc_unref(hf__grpc *grpc); /* NULL is allowed */
+const char       *hf__grpc_address(const hf__grpc *grpc);
 
 /* How long the server took to send its settings, which is one round trip at most. */
 int64_t hf__grpc_greeting_us(const hf__grpc *grpc);

@@ -20,7 +20,7 @@ typedef struct hf__etcd_config {
 } hf__etcd_config;
 
 /* *config must be zeroed. Call hf__etcd_config_finish() after a failure too. */
-int  hf__etcd_config_read(hf__etcd_config *config, const hf_url *url, int64_t watchdog_ms, hf_error *err);
-void hf__etcd_config_finish(hf__etcd_config *config);
+[[nodiscard]] int hf__etcd_config_read(hf__etcd_config *config, const hf_url *url, int64_t watchdog_ms, hf_error *err);
+void              hf__etcd_config_finish(hf__etcd_config *config);
 
 #endif

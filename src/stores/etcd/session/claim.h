@@ -48,7 +48,7 @@ hf__etcd_claim *hf__etcd_claim_new(hf__etcd *etcd, const hf_claim *requested, in
 hf__etcd_claim *hf__etcd_claim_adopt(hf__etcd *etcd, const char *key, int64_t modified, int64_t ttl_ms);
 
 /* Waits while another operation has the claim. *claim is NULL if there is none. */
-int hf__etcd_claim_take(hf__etcd_op *op, const hf_id *id, hf__etcd_claim **claim);
+[[nodiscard]] int hf__etcd_claim_take(hf__etcd_op *op, const hf_id *id, hf__etcd_claim **claim);
 
 /* Takes the claim that expires first, if it does so by by_us. */
 hf__etcd_claim *hf__etcd_claim_take_expired(hf__etcd *etcd, int64_t by_us);
@@ -69,13 +69,13 @@ int64_t hf__etcd_claim_extend(const hf__etcd_op *op, hf__etcd_claim *claim, cons
 int64_t hf__etcd_claim_again_ms(const hf__etcd_claim *claim, const hf__etcd_session *session);
 
 /* Commits a transaction that the caller has built. If a join is in doubt, its success also deletes the guard. */
-int hf__etcd_claim_commit(hf__etcd_op *op, hf__etcd_claim *claim);
+[[nodiscard]] int hf__etcd_claim_commit(hf__etcd_op *op, hf__etcd_claim *claim);
 
 /* Stores `value` under the claim's key, on `lease`. *found is false if the key is gone. */
-int hf__etcd_claim_write(hf__etcd_op *op, hf__etcd_claim *claim, const hf__etcd_value *value, int64_t lease,
-                         bool *found);
+[[nodiscard]] int hf__etcd_claim_write(hf__etcd_op *op, hf__etcd_claim *claim, const hf__etcd_value *value,
+                                       int64_t lease, bool *found);
 
 /* Deletes the key and finishes the claim. After a failure the timer tries again. `found` may be NULL. */
-int hf__etcd_claim_remove(hf__etcd_op *op, hf__etcd_claim *claim, bool *found);
+[[nodiscard]] int hf__etcd_claim_remove(hf__etcd_op *op, hf__etcd_claim *claim, bool *found);
 
 #endif

@@ -12,6 +12,6 @@
 
 #include "stores/etcd/session/operation.h"
 
-int hf__etcd_delete_key(hf__etcd_op *op, const char *key, bool *deleted);
+[[nodiscard]] int hf__etcd_delete_key(hf__etcd_op *op, const char *key, bool *deleted);
 
 #endif

@@ -20,19 +20,20 @@ void        hf__etcd_op_finish(hf__etcd_op *op);
 /* Lets the operation go on while the next `replies` replies arrive, each within the server timeout (contract 25). */
 void hf__etcd_op_be_patient(hf__etcd_op *op, size_t replies);
 
-int hf__etcd_no_memory(hf__etcd_op *op);
-int hf__etcd_blocked(hf__etcd_op *op); /* the deadline passed while another operation waited for the server */
+[[nodiscard]] int hf__etcd_no_memory(hf__etcd_op *op);
+[[nodiscard]] int
+hf__etcd_blocked(hf__etcd_op *op); /* the deadline passed while another operation waited for the server */
 
 /* Sends op->call.request as a transaction. */
-int hf__etcd_commit(hf__etcd_op *op);
+[[nodiscard]] int hf__etcd_commit(hf__etcd_op *op);
 
 /* Deletes a key without a transaction, which costs the server less. */
-int hf__etcd_delete_alone(hf__etcd_op *op, const char *key, bool *deleted);
+[[nodiscard]] int hf__etcd_delete_alone(hf__etcd_op *op, const char *key, bool *deleted);
 
 /* Deletes a key unless it was written after the revision `modified`. */
-int hf__etcd_delete_unchanged(hf__etcd_op *op, const char *key, int64_t modified);
+[[nodiscard]] int hf__etcd_delete_unchanged(hf__etcd_op *op, const char *key, int64_t modified);
 
 /* Reads the claims of a name into op->queue. */
-int hf__etcd_fetch_queue(hf__etcd_op *op, const char *name);
+[[nodiscard]] int hf__etcd_fetch_queue(hf__etcd_op *op, const char *name);
 
 #endif

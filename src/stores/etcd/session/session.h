@@ -23,10 +23,10 @@ int64_t hf__etcd_session_due_us(const hf__etcd_session *session);
 int64_t hf__etcd_session_validity_ms(const hf__etcd_session *session, int64_t lease);
 
 /* Provides a session with a guard, whose keepalive is not overdue. Usually it makes no call. */
-int hf__etcd_session_ensure(hf__etcd_op *op, hf__etcd_session *session);
+[[nodiscard]] int hf__etcd_session_ensure(hf__etcd_op *op, hf__etcd_session *session);
 
 /* Sends a keepalive if one is due or `force` is set. If the lease is gone, the session ends and the result is HF_OK. */
-int hf__etcd_session_renew(hf__etcd_op *op, bool force);
+[[nodiscard]] int hf__etcd_session_renew(hf__etcd_op *op, bool force);
 
 /* Reports that the guard with this revision is gone. */
 void hf__etcd_session_guard_lost(hf__etcd *etcd, int64_t guard);

@@ -20,7 +20,8 @@ typedef struct hf__kube_client hf__kube_client;
  * plugin: those of the clouds often take longer than a server timeout. `more` has the caller's own options of the URL,
  * and may be NULL. Returns HF_OK or a failure.
  */
-int hf__kube_client_open(hf__kube_client **client, const hf_url *url, const hf__option_group *more, hf_error *err);
+[[nodiscard]] int hf__kube_client_open(hf__kube_client **client, const hf_url *url, const hf__option_group *more,
+                                       hf_error *err);
 
 /* Makes all running and later calls and watches fail at once with HF_EUNREACHABLE. Any thread may call it. */
 void hf__kube_client_stop(hf__kube_client *client);
@@ -78,11 +79,13 @@ typedef struct hf__kube_reply {
  *   a login that has worked, because it does that while it starts.
  * HF_EEXHAUSTED.
  */
-int hf__kube_call(hf__kube_client *client, const hf__kube_request *request, hf__kube_reply *reply, hf_error *err);
+[[nodiscard]] int hf__kube_call(hf__kube_client *client, const hf__kube_request *request, hf__kube_reply *reply,
+                                hf_error *err);
 
 /* Reports the findings of hf_check() about the server's version, TLS, the login, its rights and the namespace. Each
  * request has timeout_ms. */
-int hf__kube_check(hf__kube_client *client, hf_finding_fn *finding, void *arg, int64_t timeout_ms, hf_error *err);
+[[nodiscard]] int hf__kube_check(hf__kube_client *client, hf_finding_fn *finding, void *arg, int64_t timeout_ms,
+                                 hf_error *err);
 
 /* ---- A stream of changes. One thread uses it. ---- */
 
@@ -98,7 +101,7 @@ hf__kube_watch *hf__kube_watch_new(hf__kube_client *client, const char *query);
  * HF_EUNREACHABLE (also after a regular end), HF_EREFUSED or HF_EEXHAUSTED. A version that is too old arrives as an
  * event of the type ERROR.
  */
-int hf__kube_watch_next(hf__kube_watch *watch, int64_t until_us, json_t **event, hf_error *err);
+[[nodiscard]] int hf__kube_watch_next(hf__kube_watch *watch, int64_t until_us, json_t **event, hf_error *err);
 
 void hf__kube_watch_free(hf__kube_watch *watch); /* NULL is allowed */
 

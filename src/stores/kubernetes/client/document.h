@@ -8,7 +8,7 @@
 #include "stores/shared/json.h"
 
 /* Reads the first document of a YAML or JSON file. Each scalar becomes a string or null. */
-int hf__kube_document_read(json_t **document, const char *path, hf_error *err);
+[[nodiscard]] int hf__kube_document_read(json_t **document, const char *path, hf_error *err);
 
 /* NULL unless the member is a string that is not empty. `object` may be NULL. */
 const char *hf__kube_text(const json_t *object, const char *key);
@@ -23,6 +23,6 @@ bool hf__kube_set(json_t *object, const char *key, const char *text);
  * if that is NULL. Links are not resolved, since a rotation often changes their targets. */
 bool hf__kube_set_path(json_t *object, const char *key, const char *path, const char *beside);
 
-int hf__kube_no_memory(hf_error *err);
+[[nodiscard]] int hf__kube_no_memory(hf_error *err);
 
 #endif

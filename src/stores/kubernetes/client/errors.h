@@ -15,8 +15,8 @@ typedef struct hf__kube_advice {
 void hf__kube_advise(hf__kube_advice *advice, const char *namespace, const char *user);
 
 /* Returns the status that hf__kube_call() has for a reply. `body` may be NULL. Fills *err unless the code is 2xx. */
-int hf__kube_judge(const hf__kube_target *target, int code, const json_t *body, hf_error *err);
+[[nodiscard]] int hf__kube_judge(const hf__kube_target *target, int code, const json_t *body, hf_error *err);
 
-int hf__kube_fail_stopped(hf_error *err);
+[[nodiscard]] int hf__kube_fail_stopped(hf_error *err);
 
 #endif

@@ -17,8 +17,8 @@ typedef struct hf__kube_exchange {
 int64_t hf__kube_deadline(const hf__kube_request *request);
 
 /* After HF_OK, *answered has the whole reply, and the caller returns that connection. */
-int hf__kube_exchange_run(hf__kube_exchange *exchange, const hf__kube_credential *credential, hf__kube_http **answered,
-                          hf_error *err);
+[[nodiscard]] int hf__kube_exchange_run(hf__kube_exchange *exchange, const hf__kube_credential *credential,
+                                        hf__kube_http **answered, hf_error *err);
 
 /* Keeps a connection for the next request, or closes it. */
 void hf__kube_return_connection(hf__kube_client *client, hf__kube_http *http, bool is_sound);

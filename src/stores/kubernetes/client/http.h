@@ -27,18 +27,18 @@ typedef struct hf__kube_http {
 } hf__kube_http;
 
 /* Resolves the host's name. It gives up at the deadline, or when stop_fd is readable. */
-int  hf__kube_http_open(hf__kube_http **http, const hf__kube_target *target, int stop_fd, int64_t deadline_us,
-                        hf_error *err);
-void hf__kube_http_close(hf__kube_http *http); /* NULL is allowed */
+[[nodiscard]] int hf__kube_http_open(hf__kube_http **http, const hf__kube_target *target, int stop_fd,
+                                     int64_t deadline_us, hf_error *err);
+void              hf__kube_http_close(hf__kube_http *http); /* NULL is allowed */
 
 /* Prepares an exchange. `path` includes the query, and `body` is JSON or NULL. It keeps no pointer. */
-int hf__kube_http_begin(hf__kube_http *http, const char *method, const char *path, const char *body,
-                        const hf__kube_credential *credential, hf_error *err);
+[[nodiscard]] int hf__kube_http_begin(hf__kube_http *http, const char *method, const char *path, const char *body,
+                                      const hf__kube_credential *credential, hf_error *err);
 
 /*
  * Waits for the socket until until_us at most, and then does the I/O that is possible. Returns HF_CANCELLED if stop_fd
  * is readable. After any result but HF_OK, only closing is left.
  */
-int hf__kube_http_step(hf__kube_http *http, int stop_fd, int64_t until_us, hf_error *err);
+[[nodiscard]] int hf__kube_http_step(hf__kube_http *http, int stop_fd, int64_t until_us, hf_error *err);
 
 #endif

@@ -14,6 +14,7 @@
  * If `is_list`, ':' separates several paths, and missing files are skipped. The first file that has a name defines it.
  * `name` is the context's, or NULL for the current one.
  */
-int hf__kubeconfig_read(json_t *context, const char *paths, bool is_list, const char *name, hf_error *err);
+[[nodiscard]] int hf__kubeconfig_read(json_t *context, const char *paths, bool is_list, const char *name,
+                                      hf_error *err);
 
 #endif

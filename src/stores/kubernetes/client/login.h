@@ -30,13 +30,13 @@ typedef struct hf__kube_credential {
 } hf__kube_credential;
 
 /* `login` starts zeroed. It runs the plugin. Call hf__kube_login_finish() after a failure too. */
-int  hf__kube_login_init(hf__kube_login *login, const hf__kube_target *target, hf_error *err);
-void hf__kube_login_finish(hf__kube_login *login);
+[[nodiscard]] int hf__kube_login_init(hf__kube_login *login, const hf__kube_target *target, hf_error *err);
+void              hf__kube_login_finish(hf__kube_login *login);
 
 /* It may wait for the plugin. Call hf__kube_credential_finish() after a failure too. */
-int  hf__kube_login_get(hf__kube_login *login, int stop_fd, int64_t deadline_us, hf__kube_credential *credential,
-                        hf_error *err);
-void hf__kube_credential_finish(hf__kube_credential *credential);
+[[nodiscard]] int hf__kube_login_get(hf__kube_login *login, int stop_fd, int64_t deadline_us,
+                                     hf__kube_credential *credential, hf_error *err);
+void              hf__kube_credential_finish(hf__kube_credential *credential);
 
 /* The server has answered this credential with 401. */
 void hf__kube_login_reject(hf__kube_login *login, const hf__kube_credential *credential);

@@ -13,8 +13,8 @@ typedef struct hf__kube_plugin hf__kube_plugin;
  *
  * A program that has not ended stays in *plugin, for a minute at most. So a slow one can serve a later request.
  */
-int hf__kube_plugin_run(hf__kube_plugin **plugin, const hf__kube_target *target, int stop_fd, int64_t deadline_us,
-                        json_t **credential, hf_error *err);
+[[nodiscard]] int hf__kube_plugin_run(hf__kube_plugin **plugin, const hf__kube_target *target, int stop_fd,
+                                      int64_t deadline_us, json_t **credential, hf_error *err);
 
 /* Kills the program if it still runs. NULL is allowed. */
 void hf__kube_plugin_free(hf__kube_plugin *plugin);

@@ -28,6 +28,6 @@ void hf__kube_note_pause(hf__kube_client *client, int purpose, const hf__kube_ht
 
 /* Sleeps until the pause of this purpose is over. Returns HF_OK; HF_BUSY at until_us; HF_CANCELLED if the client has
  * stopped. */
-int hf__kube_await_resume(hf__kube_client *client, int purpose, int64_t until_us);
+[[nodiscard]] int hf__kube_await_resume(hf__kube_client *client, int purpose, int64_t until_us);
 
 #endif

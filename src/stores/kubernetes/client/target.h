@@ -25,7 +25,8 @@ typedef struct hf__kube_target {
 } hf__kube_target;
 
 /* `target` starts zeroed. Call hf__kube_target_finish() after a failure too. */
-int  hf__kube_target_read(hf__kube_target *target, const hf_url *url, const hf__option_group *more, hf_error *err);
-void hf__kube_target_finish(hf__kube_target *target);
+[[nodiscard]] int hf__kube_target_read(hf__kube_target *target, const hf_url *url, const hf__option_group *more,
+                                       hf_error *err);
+void              hf__kube_target_finish(hf__kube_target *target);
 
 #endif

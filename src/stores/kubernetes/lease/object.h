@@ -18,7 +18,7 @@
 void hf__lease_name(char lease_name[HF__LEASE_NAME_SIZE], const char *name);
 
 /* Fills an empty record, except for its time. Returns HF_OK, HF_EREFUSED or HF_EEXHAUSTED. */
-int hf__lease_read(hf__record *record, const json_t *lease, hf_error *err);
+[[nodiscard]] int hf__lease_read(hf__record *record, const json_t *lease, hf_error *err);
 
 /* The object that replaces the record's version, or creates the record. Returns NULL if memory has run out. */
 json_t *hf__lease_write(const hf__record *record, const hf__moment *at);

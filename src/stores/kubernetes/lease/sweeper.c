@@ -42,7 +42,7 @@ static void *sweeper_run(void *arg)
     hf_error err;
 
     snprintf(selector, sizeof selector, "%s%%3C%" PRId64, HF__LEASE_IDLE_LABEL, sweeper->time.date_us / HF_US_PER_S);
-    hf__lease_select(sweeper->client, selector, &s.reader, &err);
+    (void)hf__lease_select(sweeper->client, selector, &s.reader, &err); /* the next sweep finds what is left */
     pthread_mutex_lock(&sweeper->mutex);
     sweeper->running = false;
     pthread_cond_broadcast(&sweeper->ended);

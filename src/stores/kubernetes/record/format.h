@@ -12,7 +12,7 @@
 char *hf__record_format(const hf__record *record);
 
 /* Fills an empty record. Returns HF_OK, HF_EREFUSED if the text is no record of this format, or HF_EEXHAUSTED. */
-int hf__record_parse(hf__record *record, const char *text);
+[[nodiscard]] int hf__record_parse(hf__record *record, const char *text);
 
 /* The most bytes that the text of the record's claims takes, whatever later writes do to them. */
 size_t hf__record_claims_bytes(const hf__record *record);

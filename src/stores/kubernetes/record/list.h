@@ -5,6 +5,6 @@
 
 #include "stores/kubernetes/record/state.h"
 
-int hf__record_list(hf__record_store *store, hf_request *request);
+[[nodiscard]] int hf__record_list(hf__record_store *store, hf_request *request);
 
 #endif

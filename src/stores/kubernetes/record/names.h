@@ -22,8 +22,8 @@ bool hf__known_name_recall(hf__record_store *store, hf__known_name *name, hf__re
 void hf__known_name_remember(hf__record_store *store, hf__known_name *name, hf__record *record);
 
 /* Reads the newest version from the server, and remembers it. */
-int hf__known_name_read(hf__record_store *store, hf__known_name *name, hf__record *record, hf__record_deadline deadline,
-                        hf_error *err);
+[[nodiscard]] int hf__known_name_read(hf__record_store *store, hf__known_name *name, hf__record *record,
+                                      hf__record_deadline deadline, hf_error *err);
 
 /* hf__erased_restore() with what was erased of this name. */
 int hf__known_name_restore(hf__record_store *store, hf__known_name *name, const hf_id *waiter, hf__record *record,

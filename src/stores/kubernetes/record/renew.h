@@ -6,6 +6,6 @@
 #include "stores/kubernetes/record/state.h"
 
 /* Succeeds if any renewal was answered. The core repeats those that are left unknown. */
-int hf__record_renew(hf__record_store *store, hf_request *request);
+[[nodiscard]] int hf__record_renew(hf__record_store *store, hf_request *request);
 
 #endif

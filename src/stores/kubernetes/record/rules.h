@@ -29,6 +29,6 @@ typedef struct hf__change {
 
 /* Applies the request, fills its verdict or the renewal's answer, and returns its status. With HF_MARKED, the caller
  * still has to pass the record's mark to the core. */
-int hf__change_apply(hf__change *change);
+[[nodiscard]] int hf__change_apply(hf__change *change);
 
 #endif

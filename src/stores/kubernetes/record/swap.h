@@ -12,8 +12,8 @@
 #include "stores/kubernetes/record/state.h"
 
 /* Both return the status. `renewal` is one of the request's. */
-int hf__record_swap(hf__record_store *store, const char *name, size_t len, hf_request *request);
-int hf__record_swap_renewal(hf__record_store *store, hf_request *request, hf_renewal *renewal,
-                            hf__record_deadline deadline);
+[[nodiscard]] int hf__record_swap(hf__record_store *store, const char *name, size_t len, hf_request *request);
+[[nodiscard]] int hf__record_swap_renewal(hf__record_store *store, hf_request *request, hf_renewal *renewal,
+                                          hf__record_deadline deadline);
 
 #endif

@@ -35,16 +35,16 @@ typedef struct hf__admin {
 } hf__admin;
 
 /* These return the request's status and write request->err. */
-int hf__redis_list(const hf__admin *admin); /* claims or marks */
-int hf__redis_break(const hf__admin *admin);
-int hf__redis_check(const hf__admin *admin, hf__findings *findings);
+[[nodiscard]] int hf__redis_list(const hf__admin *admin); /* claims or marks */
+[[nodiscard]] int hf__redis_break(const hf__admin *admin);
+[[nodiscard]] int hf__redis_check(const hf__admin *admin, hf__findings *findings);
 
 /* Run a request on the nodes that it concerns (dispatch.c). Each takes its own kind of router. */
-int hf__admin_run_single(hf__router *router, hf_request *request);
-int hf__admin_run_cluster(hf__router *router, hf_request *request);
+[[nodiscard]] int hf__admin_run_single(hf__router *router, hf_request *request);
+[[nodiscard]] int hf__admin_run_cluster(hf__router *router, hf_request *request);
 
 /* Reports on the cluster as a whole. Fails only if the node does not reply. */
-int hf__check_cluster(const hf__admin *admin, hf__findings *findings, size_t masters, size_t uncovered);
+[[nodiscard]] int hf__check_cluster(const hf__admin *admin, hf__findings *findings, size_t masters, size_t uncovered);
 
 /* ---- shared helpers (admin.c) ---- */
 
@@ -86,7 +86,7 @@ typedef struct hf__listed_name {
 
 /* Adds the claims or marks of `count` names, which the reply has from its index `first` on. A reply may end early, so
  * *added is the number of names that it covers. Returns HF_OK, or HF_EREFUSED for an invalid reply. */
-int hf__list_add(const hf__admin *admin, const redisReply *reply, size_t first, const hf__listed_name *names,
-                 size_t count, hf__listing *listing, size_t *added);
+[[nodiscard]] int hf__list_add(const hf__admin *admin, const redisReply *reply, size_t first,
+                               const hf__listed_name *names, size_t count, hf__listing *listing, size_t *added);
 
 #endif

@@ -29,6 +29,6 @@ void hf__check_info(hf__check *check, const char *info);
 void hf__check_sentinels(hf__check *check);
 
 /* Runs check.lua. Fails only if the server does not reply. */
-int hf__check_permissions(hf__check *check);
+[[nodiscard]] int hf__check_permissions(hf__check *check);
 
 #endif

@@ -35,14 +35,16 @@
 typedef struct hf__multiplexer hf__multiplexer;
 
 /* Connects and runs the handshake, as hf__connection_open() does. The arguments must outlive the multiplexer. */
-int  hf__multiplexer_new(hf__multiplexer **mux, const hf__redis_config *config, hf__endpoint *endpoint,
-                         const hf_store_env *env, hf__event_loop *loop, int64_t deadline_us, hf_error *err);
+[[nodiscard]] int hf__multiplexer_new(hf__multiplexer **mux, const hf__redis_config *config, hf__endpoint *endpoint,
+                                      const hf_store_env *env, hf__event_loop *loop, int64_t deadline_us,
+                                      hf_error *err);
 /* Like hf__multiplexer_new(), but does not block. The first command connects. */
-int  hf__multiplexer_new_lazy(hf__multiplexer **mux, const hf__redis_config *config, hf__endpoint *endpoint,
-                              const hf_store_env *env, hf__event_loop *loop, hf_error *err);
+[[nodiscard]] int hf__multiplexer_new_lazy(hf__multiplexer **mux, const hf__redis_config *config,
+                                           hf__endpoint *endpoint, const hf_store_env *env, hf__event_loop *loop,
+                                           hf_error *err);
 /* Shutdown fails all pending commands and rejects new ones. Freeing shuts down first if necessary. NULL is allowed. */
-void hf__multiplexer_shutdown(hf__multiplexer *mux);
-void hf__multiplexer_free(hf__multiplexer *mux);
+void              hf__multiplexer_shutdown(hf__multiplexer *mux);
+void              hf__multiplexer_free(hf__multiplexer *mux);
 
 /*
  * With `driven`, the caller must call hf__multiplexer_drive() at once, until command->deadline_us, and that call
@@ -89,7 +91,7 @@ void hf__multiplexer_abandon(hf__multiplexer *mux, const hf_error *cause);
 void hf__multiplexer_server_info(hf__multiplexer *mux, hf__server_info *info);
 
 /* Applies hf__refuse_if_unsafe() to the latest handshake, if there was one. */
-int hf__multiplexer_refuse_if_unsafe(hf__multiplexer *mux, hf_error *err);
+[[nodiscard]] int hf__multiplexer_refuse_if_unsafe(hf__multiplexer *mux, hf_error *err);
 
 /* Increases with each new connection. */
 uint64_t hf__multiplexer_generation(const hf__multiplexer *mux);

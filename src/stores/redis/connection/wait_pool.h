@@ -28,12 +28,12 @@ typedef struct hf__wait_entry {
 } hf__wait_entry;
 
 /* Does not connect yet. The arguments must outlive the pool. Returns HF_OK or HF_EEXHAUSTED. */
-int  hf__wait_pool_open(hf__wait_pool **pool, const hf__redis_config *config, hf__endpoint *endpoint,
-                        const hf_store_env *env, hf__event_loop *loop, hf_error *err);
+[[nodiscard]] int hf__wait_pool_open(hf__wait_pool **pool, const hf__redis_config *config, hf__endpoint *endpoint,
+                                     const hf_store_env *env, hf__event_loop *loop, hf_error *err);
 /* Shut down, then free, all multiplexers. Completions may still put their entries back between the two. NULL is
  * allowed. */
-void hf__wait_pool_shutdown(hf__wait_pool *pool);
-void hf__wait_pool_close(hf__wait_pool *pool);
+void              hf__wait_pool_shutdown(hf__wait_pool *pool);
+void              hf__wait_pool_close(hf__wait_pool *pool);
 
 /* Returns an entry, or NULL if none can be added. Does not block. */
 [[nodiscard]] hf__wait_entry *hf__wait_pool_get(hf__wait_pool *pool);

@@ -54,8 +54,8 @@ int64_t hf__connection_poll_for(const hf__connection *conn, struct pollfd *want)
 int64_t hf__connection_answered_us(const hf__connection *conn);
 
 /* Opens a connection and blocks meanwhile. *conn is NULL on failure. */
-int hf__connection_open(hf__connection **conn, const hf__redis_config *config, hf__endpoint *endpoint,
-                        int64_t deadline_us, hf_error *err);
+[[nodiscard]] int hf__connection_open(hf__connection **conn, const hf__redis_config *config, hf__endpoint *endpoint,
+                                      int64_t deadline_us, hf_error *err);
 
 void hf__connection_close(hf__connection *conn); /* NULL is allowed */
 void hf__connection_reset(hf__connection *conn); /* closes with RST, discarding unread commands; NULL is allowed */
@@ -81,18 +81,18 @@ void hf__connection_set_ack_timeout(hf__connection *conn);
 bool hf__connection_queue(hf__connection *conn, const void *text, size_t len);
 
 /* Sends as much as possible without blocking. Returns HF_OK even if data remains, or a negative status. */
-int  hf__connection_flush(hf__connection *conn, hf_error *err);
-bool hf__connection_has_unsent(const hf__connection *conn); /* if true, flush again on POLLOUT */
+[[nodiscard]] int hf__connection_flush(hf__connection *conn, hf_error *err);
+bool              hf__connection_has_unsent(const hf__connection *conn); /* if true, flush again on POLLOUT */
 
 /* ---- reading ---- */
 
 /* Receives once, waiting until until_us (0: not at all) but for 100 ms at most. Returns 1 if bytes arrived for
  * hf__connection_next(), 0 if none did, or a negative status if the connection broke or was closed. */
-int hf__connection_fill(hf__connection *conn, int64_t until_us, hf_error *err);
+[[nodiscard]] int hf__connection_fill(hf__connection *conn, int64_t until_us, hf_error *err);
 
 /* Sets *reply to the next complete reply, or to NULL. The caller frees it with freeReplyObject(). Fails if the input
  * is not RESP or exceeds the reader's limits. */
-int hf__connection_next(hf__connection *conn, redisReply **reply, hf_error *err);
+[[nodiscard]] int hf__connection_next(hf__connection *conn, redisReply **reply, hf_error *err);
 
 /* Whether the server has closed an idle connection. Does not block. */
 bool hf__connection_is_dead(const hf__connection *conn);

@@ -50,8 +50,8 @@ char *hf__handshake_begin(hf__handshake *handshake, const hf__redis_config *conf
 void  hf__handshake_finish(hf__handshake *handshake);
 
 /* Handles the next reply. Returns HF_OK, or a negative status if the server is unusable. */
-int hf__handshake_on_reply(hf__handshake *handshake, const hf__redis_config *config, const redisReply *reply,
-                           const char *address, hf_error *err);
+[[nodiscard]] int hf__handshake_on_reply(hf__handshake *handshake, const hf__redis_config *config,
+                                         const redisReply *reply, const char *address, hf_error *err);
 
 bool hf__handshake_is_done(const hf__handshake *handshake);
 

@@ -12,7 +12,7 @@
 #include "stores/redis/net/handshake.h"
 
 /* Returns HF_EREFUSED if the handshake has shown such a server, and the URL does not accept it. `err` may be NULL. */
-int hf__refuse_if_unsafe(const hf__server_info *info, const hf__redis_config *config, const char *address,
-                         hf_error *err);
+[[nodiscard]] int hf__refuse_if_unsafe(const hf__server_info *info, const hf__redis_config *config, const char *address,
+                                       hf_error *err);
 
 #endif

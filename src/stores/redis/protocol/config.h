@@ -74,8 +74,9 @@ struct hf__redis_config {
 
 /* Parses the URL. An unknown option fails with a list of the valid ones. After HF_OK, call
  * hf__redis_config_finish(). */
-int  hf__redis_config_read(hf__redis_config *config, const hf_url *url, const hf_store_env *env, hf_error *err);
-void hf__redis_config_finish(hf__redis_config *config); /* wipes the password */
+[[nodiscard]] int hf__redis_config_read(hf__redis_config *config, const hf_url *url, const hf_store_env *env,
+                                        hf_error *err);
+void              hf__redis_config_finish(hf__redis_config *config); /* wipes the password */
 
 /* Names the peer in error messages. */
 static inline const char *hf__redis_peer_kind(const hf__redis_config *config)

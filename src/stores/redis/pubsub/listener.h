@@ -42,9 +42,9 @@ typedef struct hf__listener hf__listener;
 
 /* Does not connect yet. The arguments must outlive the listener. It only accepts the server that `mux` is connected
  * to, or any server if `mux` is NULL. Returns HF_OK or HF_EEXHAUSTED. */
-int  hf__listener_open(hf__listener **listener, const hf__redis_config *config, hf__endpoint *endpoint,
-                       const hf_store_env *env, hf__event_loop *loop, hf__multiplexer *mux, hf_error *err);
-void hf__listener_close(hf__listener *listener); /* nothing is posted afterwards; NULL is allowed */
+[[nodiscard]] int hf__listener_open(hf__listener **listener, const hf__redis_config *config, hf__endpoint *endpoint,
+                                    const hf_store_env *env, hf__event_loop *loop, hf__multiplexer *mux, hf_error *err);
+void              hf__listener_close(hf__listener *listener); /* nothing is posted afterwards; NULL is allowed */
 
 /* In a cluster: sets the first event number, to distinguish this node's events from those of others. Call before
  * use. */

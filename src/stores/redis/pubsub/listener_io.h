@@ -37,6 +37,6 @@ void hf__listener_post_claims(const hf__listener *listener, hf_id *claims, size_
 
 /* Receives once and posts the notifications. Returns a negative status if the connection is broken. Only the reader
  * calls this, without the mutex. */
-int hf__listener_receive(hf__listener *listener, hf__connection *conn, hf_error *err);
+[[nodiscard]] int hf__listener_receive(hf__listener *listener, hf__connection *conn, hf_error *err);
 
 #endif

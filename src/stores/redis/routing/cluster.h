@@ -31,8 +31,8 @@ static inline hf__cluster *hf__cluster_of(hf__router *router)
 
 /* Fetches the topology from any of config->hosts. Replies move the deadline. The arguments must outlive the
  * router. Returns HF_OK, HF_EUNREACHABLE, HF_EREFUSED (password, permissions, not a cluster) or HF_EEXHAUSTED. */
-int hf__cluster_open(hf__router **router, const hf__redis_config *config, const hf_store_env *env, hf__event_loop *loop,
-                     int64_t deadline_us, hf_error *err);
+[[nodiscard]] int hf__cluster_open(hf__router **router, const hf__redis_config *config, const hf_store_env *env,
+                                   hf__event_loop *loop, int64_t deadline_us, hf_error *err);
 
 /* Returns a reference to the slot's owner. If the slot has none, it returns any node, which will report that. */
 hf__node *hf__cluster_node(hf__cluster *cluster, int slot);

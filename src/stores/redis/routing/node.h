@@ -30,9 +30,9 @@ typedef struct hf__node {
 /* The caller may set the endpoint's callbacks between init and open. hf__node_open() connects, as
  * hf__connection_open() does. If deadline_us is 0 or endpoint.describe_outage is set, the first command connects.
  * The arguments must outlive the node. A failure leaves nothing to clean up. */
-int hf__node_init(hf__node *node, const hf__host_port *hosts, size_t count, hf_error *err);
-int hf__node_open(hf__node *node, const hf__redis_config *config, const hf_store_env *env, hf__event_loop *loop,
-                  int64_t deadline_us, hf_error *err);
+[[nodiscard]] int hf__node_init(hf__node *node, const hf__host_port *hosts, size_t count, hf_error *err);
+[[nodiscard]] int hf__node_open(hf__node *node, const hf__redis_config *config, const hf_store_env *env,
+                                hf__event_loop *loop, int64_t deadline_us, hf_error *err);
 
 /* Whether grants go through the wait pool. They do unless the URL or the client's knowledge rules out replicas. */
 [[nodiscard]] bool hf__node_confirms(const hf__node *node, const hf__redis_config *config);

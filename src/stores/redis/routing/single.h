@@ -16,7 +16,8 @@ typedef struct hf__single {
 
 /* Connects, blocking until deadline_us at most. If deadline_us is 0, the first command connects instead. `single` must
  * be zeroed, and the arguments must outlive it. A failure leaves nothing to clean up. */
-int hf__single_open(hf__single *single, const hf__redis_config *config, const hf_store_env *env, hf__event_loop *loop,
-                    hf__client_info *client_info, int64_t deadline_us, hf_error *err);
+[[nodiscard]] int hf__single_open(hf__single *single, const hf__redis_config *config, const hf_store_env *env,
+                                  hf__event_loop *loop, hf__client_info *client_info, int64_t deadline_us,
+                                  hf_error *err);
 
 #endif

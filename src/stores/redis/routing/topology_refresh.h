@@ -35,12 +35,13 @@ typedef struct hf__topology_refresh {
 } hf__topology_refresh;
 
 /* A failure leaves nothing to clean up. */
-int  hf__topology_refresh_open(hf__topology_refresh *refresh, const hf__redis_config *config, const hf_store_env *env,
-                               hf__event_loop *loop, hf__event_source *source, hf_error *err);
-void hf__topology_refresh_close(hf__topology_refresh *refresh);
+[[nodiscard]] int hf__topology_refresh_open(hf__topology_refresh *refresh, const hf__redis_config *config,
+                                            const hf_store_env *env, hf__event_loop *loop, hf__event_source *source,
+                                            hf_error *err);
+void              hf__topology_refresh_close(hf__topology_refresh *refresh);
 
 /* Fetches the first topology, and blocks meanwhile. Replies move the deadline (store.h, contract 25). */
-int hf__topology_refresh_now(hf__topology_refresh *refresh, int64_t deadline_us, hf_error *err);
+[[nodiscard]] int hf__topology_refresh_now(hf__topology_refresh *refresh, int64_t deadline_us, hf_error *err);
 
 /* Starts a request. Only one may be in flight. */
 void hf__topology_refresh_start(hf__topology_refresh *refresh);

@@ -34,8 +34,8 @@ typedef struct hf__sentinel_info {
 
 /* Waits until the Sentinels name a master or all have failed, and keeps `endpoint` up to date from then
  * on. The arguments must outlive the object. A failure leaves nothing to clean up. */
-int hf__sentinel_open(hf__sentinel **made, const hf__redis_config *config, hf__event_loop *loop, hf__endpoint *endpoint,
-                      hf_error *err);
+[[nodiscard]] int hf__sentinel_open(hf__sentinel **made, const hf__redis_config *config, hf__event_loop *loop,
+                                    hf__endpoint *endpoint, hf_error *err);
 
 /* Registers moved(), which the event loop calls after each change of master. */
 void hf__sentinel_follow(hf__sentinel *sentinel, void (*moved)(void *arg, const hf_error *reason), void *arg);

@@ -59,6 +59,6 @@ void hf__round_send(hf__round *round, uint16_t servers, bool driven);
 void hf__round_count_vote(hf__server_request *sub, uint8_t vote);
 
 /* Reports that too few servers replied, with each server's result. The caller holds the mutex. */
-int hf__round_no_quorum(hf__round *round, const char *what, hf_error *err);
+[[nodiscard]] int hf__round_no_quorum(hf__round *round, const char *what, hf_error *err);
 
 #endif

@@ -7,10 +7,10 @@
 
 /* hf__servers_create() parses the URL. hf__servers_connect() connects to all servers in parallel, and returns
  * shortly after a majority has replied. Call hf__servers_close() even after a failure. */
-int  hf__servers_create(hf__redlock *store, const hf_url *url, hf_error *err);
-int  hf__servers_connect(hf__redlock *store, hf_error *err);
-void hf__servers_close(hf__redlock *store);
-void hf__servers_free_startup(hf__redlock *store); /* after all connections were closed */
+[[nodiscard]] int hf__servers_create(hf__redlock *store, const hf_url *url, hf_error *err);
+[[nodiscard]] int hf__servers_connect(hf__redlock *store, hf_error *err);
+void              hf__servers_close(hf__redlock *store);
+void              hf__servers_free_startup(hf__redlock *store); /* after all connections were closed */
 
 /* When to stop waiting for a request that begins now: after wait_us, and the round trips that it may need. */
 int64_t hf__server_deadline_us(const hf__server *server, int64_t now_us, int64_t wait_us);

@@ -24,7 +24,7 @@ typedef struct hf__redlock_options {
 } hf__redlock_options;
 
 /* Reads the options of the Redlock as a whole. The servers check the others. */
-int hf__redlock_options_read(hf__redlock_options *options, const hf_url *url, hf_error *err);
+[[nodiscard]] int hf__redlock_options_read(hf__redlock_options *options, const hf_url *url, hf_error *err);
 
 typedef struct hf__urls {
     size_t count;
@@ -32,7 +32,7 @@ typedef struct hf__urls {
 } hf__urls;
 
 /* Returns HF_OK, HF_EINVALID or HF_EEXHAUSTED. Always call hf__urls_finish() afterwards. */
-int  hf__urls_read(hf__urls *urls, const hf_url *url, hf_error *err);
-void hf__urls_finish(hf__urls *urls);
+[[nodiscard]] int hf__urls_read(hf__urls *urls, const hf_url *url, hf_error *err);
+void              hf__urls_finish(hf__urls *urls);
 
 #endif

@@ -6,6 +6,6 @@
 #include <holdfast/store.h>
 
 /* Replaces an open *store by a trace store that owns it. */
-int hf__trace_wrap(hf_store **store, hf_error *err);
+[[nodiscard]] int hf__trace_wrap(hf_store **store, hf_error *err);
 
 #endif

@@ -5,6 +5,6 @@
 
 #include "stores/sql/server/client/state.h"
 
-int hf__mysql_check(hf__db *db, hf__db_conn *conn, hf_request *request);
+[[nodiscard]] int hf__mysql_check(hf__db *db, hf__db_conn *conn, hf_request *request);
 
 #endif

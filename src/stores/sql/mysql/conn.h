@@ -25,10 +25,12 @@ typedef struct hf__my_conn {
 } hf__my_conn;
 
 /* The driver's exchange() and ended(). */
-int  hf__my_exchange(void *conn, const char *text, size_t len, int64_t deadline_us, hf__reply *reply, hf_error *err);
-bool hf__my_ended(void *conn, int64_t deadline_us);
+[[nodiscard]] int hf__my_exchange(void *conn, const char *text, size_t len, int64_t deadline_us, hf__reply *reply,
+                                  hf_error *err);
+bool              hf__my_ended(void *conn, int64_t deadline_us);
 
 /* Sends the text as it is, so it also works on a read-only server. The caller has called hf__my_io_begin(). */
-int hf__my_exchange_plain(hf__my_conn *conn, const char *text, int64_t deadline_us, hf__reply *reply, hf_error *err);
+[[nodiscard]] int hf__my_exchange_plain(hf__my_conn *conn, const char *text, int64_t deadline_us, hf__reply *reply,
+                                        hf_error *err);
 
 #endif

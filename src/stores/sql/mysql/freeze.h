@@ -24,6 +24,6 @@ const char *hf__my_freeze_check(const hf__my_conn *conn);
 bool hf__my_has_met_freeze(const hf__my_conn *conn);
 
 /* Reports the freeze as the server would to an ordinary account. `err` may be NULL. */
-int hf__my_fail_frozen(const hf__my_conn *conn, hf__reply *reply, hf_error *err);
+[[nodiscard]] int hf__my_fail_frozen(const hf__my_conn *conn, hf__reply *reply, hf_error *err);
 
 #endif

@@ -55,6 +55,6 @@ typedef struct hf__my_notify {
 extern const hf__db_notifier hf__mysql_notifier;
 
 /* Tests whether named locks work on this server, and records the reason if they do not. */
-int hf__my_notify_probe(hf__my_notify *notify, hf__db *db, int64_t deadline_us, hf_error *err);
+[[nodiscard]] int hf__my_notify_probe(hf__my_notify *notify, hf__db *db, int64_t deadline_us, hf_error *err);
 
 #endif

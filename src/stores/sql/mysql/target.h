@@ -28,8 +28,8 @@ typedef struct hf__my_target {
     atomic_int last; /* see stores/sql/server/driver/failover.h */
 } hf__my_target;
 
-int  hf__my_target_open(hf__my_target *target, const hf_url *url, hf_error *err);
-void hf__my_target_close(hf__my_target *target);
+[[nodiscard]] int hf__my_target_open(hf__my_target *target, const hf_url *url, hf_error *err);
+void              hf__my_target_close(hf__my_target *target);
 
 /* Copies what one login needs, for a thread that may outlive the target. The copy has the password as of now, and
  * keeps only the name of its file. Returns false if out of memory. Close the copy in both cases. */

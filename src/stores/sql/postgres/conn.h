@@ -29,8 +29,9 @@ typedef struct hf__pg_conn {
 } hf__pg_conn;
 
 /* As exchange() and ended() of hf__driver. */
-int  hf__pg_exchange(void *conn, const char *text, size_t len, int64_t deadline_us, hf__reply *reply, hf_error *err);
-bool hf__pg_ended(void *conn, int64_t deadline_us);
+[[nodiscard]] int hf__pg_exchange(void *conn, const char *text, size_t len, int64_t deadline_us, hf__reply *reply,
+                                  hf_error *err);
+bool              hf__pg_ended(void *conn, int64_t deadline_us);
 
 /* Polls the socket for `events`. Returns the ready ones, or 0 on timeout or cancellation. */
 int hf__pg_wait(const hf__pg_conn *conn, short events, int64_t deadline_us);

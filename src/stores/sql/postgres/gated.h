@@ -18,12 +18,12 @@
 #include "stores/sql/server/driver/patience.h"
 
 /* Returns HF_OK, HF_EEXHAUSTED or HF_EUNREACHABLE. *pg is NULL unless HF_OK. `url` is for messages. */
-int hf__pg_connect_start(PGconn **pg, const char *const *keywords, const char *const *values,
-                         const hf__patience *patience, const char *url, hf_error *err);
+[[nodiscard]] int hf__pg_connect_start(PGconn **pg, const char *const *keywords, const char *const *values,
+                                       const hf__patience *patience, const char *url, hf_error *err);
 
 /* Returns the same. After HF_EUNREACHABLE the connection is gone, and *pg is NULL. */
-int hf__pg_connect_poll(PGconn **pg, PostgresPollingStatusType *next, const hf__patience *patience, const char *url,
-                        hf_error *err);
+[[nodiscard]] int hf__pg_connect_poll(PGconn **pg, PostgresPollingStatusType *next, const hf__patience *patience,
+                                      const char *url, hf_error *err);
 
 void hf__pg_finish(PGconn *pg);
 

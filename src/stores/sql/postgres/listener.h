@@ -41,6 +41,6 @@ extern const hf__db_notifier hf__postgres_notifier;
 bool hf__pg_listener_init(hf__pg_listener *listener, hf__db *db);
 
 /* Probes on a temporary connection. Returns HF_EUNSUPPORTED if the notification does not arrive. */
-int hf__pg_listener_probe(hf__pg_listener *listener, hf_error *err);
+[[nodiscard]] int hf__pg_listener_probe(hf__pg_listener *listener, hf_error *err);
 
 #endif

@@ -10,6 +10,6 @@
 #include "stores/sql/server/client/state.h"
 
 /* Implements find_tables() of hf__db. All connections of the store then use only the schema that it has found. */
-int hf__pg_find_tables(hf__db *db, hf__db_conn *conn, int64_t deadline_us, hf_error *err);
+[[nodiscard]] int hf__pg_find_tables(hf__db *db, hf__db_conn *conn, int64_t deadline_us, hf_error *err);
 
 #endif

@@ -50,8 +50,9 @@ typedef struct hf__pg_target {
 } hf__pg_target;
 
 /* The timeout is for libpq's lookups of a service and of the user. */
-int  hf__pg_target_open(hf__pg_target *target, const hf_url *url, hf__pg_use use, int64_t timeout_ms, hf_error *err);
-void hf__pg_target_close(hf__pg_target *target);
+[[nodiscard]] int hf__pg_target_open(hf__pg_target *target, const hf_url *url, hf__pg_use use, int64_t timeout_ms,
+                                     hf_error *err);
+void              hf__pg_target_close(hf__pg_target *target);
 
 /* Whether the URL's options= sets the search_path. */
 bool hf__pg_options_have_path(const hf__pg_target *target);

@@ -27,7 +27,7 @@ bool hf__sql_mark_row(void *mark, const hf__sql_value *columns, int count);
 void hf__sql_mark_clear(void *mark);
 
 /* Returns HF_EEXHAUSTED if the row was dropped for lack of memory. */
-int hf__sql_mark_status(const hf__sql_mark *mark, hf_error *err);
+[[nodiscard]] int hf__sql_mark_status(const hf__sql_mark *mark, hf_error *err);
 
 /* The argument group `outcome` of a statement that writes a mark: name id digest done lifetime_us result. Only a
  * release with `complete` makes the mark done. */

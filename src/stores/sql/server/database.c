@@ -115,7 +115,7 @@ static int make_tables(hf__db *db, hf__db_conn *conn, int64_t deadline_us, hf_er
         reply = (hf__reply){.row = NULL};
         hf__batch_clear(&batch);
         hf__batch_add_text(&batch, db->driver->dialect->view);
-        hf__db_round_trip(db, conn, &batch, deadline_us, &reply, NULL);
+        (void)hf__db_round_trip(db, conn, &batch, deadline_us, &reply, NULL);
     }
     hf__batch_free(&batch);
     return status;

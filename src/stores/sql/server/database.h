@@ -23,9 +23,9 @@
 
 /* Connects, and checks or creates the tables. The caller has set base, driver, target, url, create and
  * connections. */
-int  hf__db_open(hf__db *db, hf_error *err);
-int  hf__db_start(hf__db *db, hf_error *err); /* starts the sweeper; call it when `db` is complete */
-void hf__db_close(hf__db *db);
+[[nodiscard]] int hf__db_open(hf__db *db, hf_error *err);
+[[nodiscard]] int hf__db_start(hf__db *db, hf_error *err); /* starts the sweeper; call it when `db` is complete */
+void              hf__db_close(hf__db *db);
 
 void hf__db_begin(hf_store *store, hf_request *request);
 void hf__db_drive(hf_store *store, hf_request *request);

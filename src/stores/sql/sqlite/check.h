@@ -13,8 +13,8 @@ typedef struct hf__sqlite_findings {
 } hf__sqlite_findings;
 
 /* Collects the findings. The caller holds the connection's mutex. */
-int hf__sqlite_check(hf__conn *conn, const hf__fifos *fifos, int64_t deadline_us, hf__sqlite_findings *findings,
-                     hf_error *err);
+[[nodiscard]] int hf__sqlite_check(hf__conn *conn, const hf__fifos *fifos, int64_t deadline_us,
+                                   hf__sqlite_findings *findings, hf_error *err);
 
 /* Passes the findings to the request's callback. The caller must not hold the mutex. */
 void hf__sqlite_findings_deliver(const hf__sqlite_findings *findings, hf_request *request);

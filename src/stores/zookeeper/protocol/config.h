@@ -28,7 +28,7 @@ typedef struct hf__zk_config {
     bool           revocable;    /* revoke=heed: that word ends a holder's grant */
 } hf__zk_config;
 
-int  hf__zk_config_make(hf__zk_config *config, const hf_url *url, int64_t watchdog_ms, hf_error *err);
-void hf__zk_config_finish(hf__zk_config *config);
+[[nodiscard]] int hf__zk_config_make(hf__zk_config *config, const hf_url *url, int64_t watchdog_ms, hf_error *err);
+void              hf__zk_config_finish(hf__zk_config *config);
 
 #endif

@@ -10,7 +10,7 @@
 #include "stores/zookeeper/session/state.h"
 
 /* Starts the threads, and waits for a session while the servers answer. Call without the mutex. */
-int hf__zk_session_open(hf__zk *zk, hf_error *err);
+[[nodiscard]] int hf__zk_session_open(hf__zk *zk, hf_error *err);
 
 /* Closes the session and stops the threads. Call without the mutex. */
 void hf__zk_session_close(hf__zk *zk);

@@ -158,7 +158,7 @@ bool hf__zk_is_far(const hf__zk *zk);
 int64_t hf__zk_patience_ms(int64_t ms, size_t waits);
 
 /* Under the mutex: says why a request got no reply. Returns HF_EUNREACHABLE. */
-int hf__zk_fail_unanswered(const hf__zk *zk, hf_error *err);
+[[nodiscard]] int hf__zk_fail_unanswered(const hf__zk *zk, hf_error *err);
 
 /* Prints a line if HOLDFAST_TRACE was set at the open. */
 void hf__zk_trace(const hf__zk *zk, const char *format, ...) __attribute__((format(printf, 2, 3)));

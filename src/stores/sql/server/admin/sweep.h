@@ -13,7 +13,7 @@ void hf__db_sweeper_note_backlog(hf__db *db);
 
 /* Deletes expired claims and marks, and the rows of names whose last ticket is older than older_us. Returns HF_BUSY if
  * it had no time for all of them. */
-int hf__db_sweep(hf__db *db, hf__db_conn *conn, int64_t older_us, int64_t interval_us, int64_t deadline_us,
-                 hf_error *err);
+[[nodiscard]] int hf__db_sweep(hf__db *db, hf__db_conn *conn, int64_t older_us, int64_t interval_us,
+                               int64_t deadline_us, hf_error *err);
 
 #endif

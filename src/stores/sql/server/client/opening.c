@@ -149,7 +149,7 @@ hf__db_conn *hf__db_take(hf__db *db, hf__pool_wish wish, int64_t deadline_us)
     if (hf__db_is_far(db) || (wish.renews && hf__pool_has_open(&db->pool)))
         conn = trade_while_opening(db, conn, halfway_us);
     else if (hf__pool_has_open(&db->pool))
-        hf__db_ensure_open(db, conn, halfway_us, NULL);
+        (void)hf__db_ensure_open(db, conn, halfway_us, NULL); /* `open` tells */
     if (conn->open || !hf__pool_is_full(&db->pool))
         return conn;
     hf__pool_return(&db->pool, conn);

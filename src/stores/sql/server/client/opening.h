@@ -17,7 +17,7 @@ hf__db_conn *hf__db_take(hf__db *db, hf__pool_wish wish, int64_t deadline_us);
 
 /* Opens the connection if it is closed, or if the server has closed it. For a patient connection, the deadline is
  * only that of the first reply. */
-int hf__db_ensure_open(hf__db *db, hf__db_conn *conn, int64_t deadline_us, hf_error *err);
+[[nodiscard]] int hf__db_ensure_open(hf__db *db, hf__db_conn *conn, int64_t deadline_us, hf_error *err);
 
 /* Waits for the threads that are still connecting. db->closing has cancelled them. */
 void hf__db_openings_finish(hf__db *db);

@@ -33,6 +33,7 @@ typedef struct hf__failover {
 } hf__failover;
 
 /* Returns HF_OK, or the error of the first host that was tried. */
-int hf__failover_connect(const hf__failover *failover, void *conn, const hf__patience *patience, hf_error *err);
+[[nodiscard]] int hf__failover_connect(const hf__failover *failover, void *conn, const hf__patience *patience,
+                                       hf_error *err);
 
 #endif

@@ -317,7 +317,7 @@ static bool leave_to_others_during_login(hf__db *db, hf__db_conn *conn)
 {
     if (conn->open || !hf__db_is_far(db))
         return false;
-    hf__db_ensure_open(db, conn, hf__db_deadline(db), NULL);
+    (void)hf__db_ensure_open(db, conn, hf__db_deadline(db), NULL);
     return conn->opening != NULL;
 }
 

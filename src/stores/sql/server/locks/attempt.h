@@ -27,7 +27,7 @@ typedef struct hf__db_sighting {
     int               conn;
 } hf__db_sighting;
 
-int hf__db_attempt(hf__db *db, hf_request *request);
+[[nodiscard]] int hf__db_attempt(hf__db *db, hf_request *request);
 
 typedef enum hf__db_progress {
     HF__DB_ATTEMPT_SETTLED, /* its status is set */

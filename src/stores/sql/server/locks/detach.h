@@ -5,7 +5,7 @@
 
 #include "stores/sql/server/client/state.h"
 
-int hf__db_detach(hf__db *db, hf_request *request);
-int hf__db_attach(hf__db *db, hf_request *request);
+[[nodiscard]] int hf__db_detach(hf__db *db, hf_request *request);
+[[nodiscard]] int hf__db_attach(hf__db *db, hf_request *request);
 
 #endif

@@ -6,14 +6,15 @@
 #include "stores/sql/server/client/state.h"
 
 /* Returns HF_OK and clears *err if the marks are unavailable, and otherwise `status`. */
-int hf__db_ignore_unavailable_marks(const hf__db_conn *conn, int status, hf_error *err);
+[[nodiscard]] int hf__db_ignore_unavailable_marks(const hf__db_conn *conn, int status, hf_error *err);
 
 /* The last three write request->verdict. */
-void hf__db_add_write_mark(hf__batch *batch, int statement, const hf_request *request);
-int  hf__db_keep_failed_try(hf__db *db, hf__db_conn *conn, hf__batch *batch, hf_request *request);
-int  hf__db_create_marks(hf__db *db, hf__db_conn *conn, hf__batch *batch, hf_request *request);
-int  hf__db_find_completion(hf__db *db, hf__db_conn *conn, hf__batch *batch, hf_request *request);
-int  hf__db_forget(hf__db *db, hf__db_conn *conn, hf__batch *batch, hf_request *request, const hf_id *grant);
+void              hf__db_add_write_mark(hf__batch *batch, int statement, const hf_request *request);
+[[nodiscard]] int hf__db_keep_failed_try(hf__db *db, hf__db_conn *conn, hf__batch *batch, hf_request *request);
+[[nodiscard]] int hf__db_create_marks(hf__db *db, hf__db_conn *conn, hf__batch *batch, hf_request *request);
+[[nodiscard]] int hf__db_find_completion(hf__db *db, hf__db_conn *conn, hf__batch *batch, hf_request *request);
+[[nodiscard]] int hf__db_forget(hf__db *db, hf__db_conn *conn, hf__batch *batch, hf_request *request,
+                                const hf_id *grant);
 
 /* Whether the connection's last batch failed for lack of a table or a privilege. If so, hf__db_explain_marks() writes
  * the remedy into `err`. It returns `status`. */

@@ -22,8 +22,8 @@ void hf__db_queue_restart(void *arg);
 bool hf__db_queue_expired(const hf__db_queue *queue, const hf__place *before);
 
 /* Adds HF__DB_QUEUE to the batch, and runs it. */
-int hf__db_read_queue(hf__db *db, hf__db_conn *conn, hf__batch *batch, hf_request *request, hf__sql_value name,
-                      hf__db_queue *q);
+[[nodiscard]] int hf__db_read_queue(hf__db *db, hf__db_conn *conn, hf__batch *batch, hf_request *request,
+                                    hf__sql_value name, hf__db_queue *q);
 
 /* Adds HF__DB_ENTER. In a transaction, the claim then stays granted until the commit. */
 void hf__db_add_enter(hf__batch *batch, const hf_claim *claim, int64_t lease_ms);

@@ -383,7 +383,8 @@ static void unlock_on_other_conns(hf__db *db, int done, const hf__db_queue *q, i
             if (needs_unlock(db, &q->queue.places[i]))
                 hf__db_add_unlock(db, &batch, &q->queue.places[i]);
         if (conn->open)
-            hf__db_round_trip(db, conn, &batch, deadline_us, &reply, NULL);
+            (void)hf__db_round_trip(db, conn, &batch, deadline_us, &reply,
+                                    NULL); /* their waiters then rely on timers */
         hf__db_checkin(db, conn, &batch);
     }
 }

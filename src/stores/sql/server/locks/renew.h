@@ -5,6 +5,6 @@
 
 #include "stores/sql/server/client/state.h"
 
-int hf__db_renew(hf__db *db, hf_request *request);
+[[nodiscard]] int hf__db_renew(hf__db *db, hf_request *request);
 
 #endif

@@ -12,7 +12,7 @@ extern const hf__txn_conn_ops hf__conn_ops;
 
 /* Opens the database, in WAL mode, makes the tables, and voids the claims of an earlier boot. On failure nothing is
  * left open. */
-int  hf__conn_open(hf__conn *conn, const hf__sqlite_path *path, int64_t deadline_us, hf_error *err);
-void hf__conn_close(hf__conn *conn);
+[[nodiscard]] int hf__conn_open(hf__conn *conn, const hf__sqlite_path *path, int64_t deadline_us, hf_error *err);
+void              hf__conn_close(hf__conn *conn);
 
 #endif

@@ -22,7 +22,8 @@ typedef struct hf__fork_entry {
 
 /* Registers the connection and opens it as hf__conn_open() does. Its mutex must be new, and is held meanwhile.
  * Several threads can open connections in parallel. */
-int hf__fork_registry_open(hf__fork_entry *fork_entry, const hf__sqlite_path *path, int64_t deadline_us, hf_error *err);
+[[nodiscard]] int hf__fork_registry_open(hf__fork_entry *fork_entry, const hf__sqlite_path *path, int64_t deadline_us,
+                                         hf_error *err);
 
 /* Waits for the connection's mutex, then closes and unregisters the connection. */
 void hf__fork_registry_close(hf__fork_entry *fork_entry);

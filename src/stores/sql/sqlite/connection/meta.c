@@ -184,7 +184,7 @@ static int init_state(hf__conn *conn, hf_error *err)
     if (status == HF_OK)
         status = hf__conn_exec(conn, "COMMIT", err);
     if (status != HF_OK && !sqlite3_get_autocommit(conn->db))
-        hf__conn_exec(conn, "ROLLBACK", NULL);
+        (void)hf__conn_exec(conn, "ROLLBACK", NULL); /* the caller closes the connection */
     return status;
 }
 

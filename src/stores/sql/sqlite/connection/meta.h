@@ -17,10 +17,10 @@
 #include "stores/sql/sqlite/connection/state.h"
 
 /* Makes or checks the tables; after a reboot removes the claims that are not detached, and sets the base. */
-int  hf__meta_open(hf__conn *conn, hf_error *err);
-void hf__meta_close(hf__meta *meta);
+[[nodiscard]] int hf__meta_open(hf__conn *conn, hf_error *err);
+void              hf__meta_close(hf__meta *meta);
 
 /* A new ticket, above `above`. Inside a write transaction. */
-int hf__meta_ticket(hf__conn *conn, int64_t above, int64_t *ticket, hf_error *err);
+[[nodiscard]] int hf__meta_ticket(hf__conn *conn, int64_t above, int64_t *ticket, hf_error *err);
 
 #endif

@@ -13,14 +13,14 @@
 #include "stores/sql/sqlite/connection/state.h"
 
 /* Fills the reserve, inside a write transaction. */
-int  hf__reserve_open(hf__conn *conn, hf_error *err);
-void hf__reserve_close(hf__reserve *reserve);
+[[nodiscard]] int hf__reserve_open(hf__conn *conn, hf_error *err);
+void              hf__reserve_close(hf__reserve *reserve);
 
 /* The size of the database's free pages. */
-int hf__reserve_left(hf__conn *conn, int64_t *bytes, hf_error *err);
+[[nodiscard]] int hf__reserve_left(hf__conn *conn, int64_t *bytes, hf_error *err);
 
 /* See hf__txn_conn_ops.require_room. */
-int hf__reserve_require(hf__conn *conn, int64_t bytes, hf_error *err);
+[[nodiscard]] int hf__reserve_require(hf__conn *conn, int64_t bytes, hf_error *err);
 
 /* Call this after a commit. New pages get their blocks only in a checkpoint. */
 void hf__reserve_allocate(hf__conn *conn);

@@ -13,9 +13,9 @@
 #include <holdfast.h>
 
 /* Returns HF_OK, HF_EINVALID if the user has no home, or HF_EREFUSED if both places have a file. */
-int hf__sqlite_default_path(char path[PATH_MAX], hf_error *err);
+[[nodiscard]] int hf__sqlite_default_path(char path[PATH_MAX], hf_error *err);
 
 /* Creates a folder and its ancestors, for this user alone. A failure truncates `folder`. */
-int hf__sqlite_make_folders(char *folder, hf_error *err);
+[[nodiscard]] int hf__sqlite_make_folders(char *folder, hf_error *err);
 
 #endif

@@ -34,7 +34,7 @@ typedef struct hf__fifos {
 } hf__fifos;
 
 /* Creates this client's FIFO, and the folder if it is missing. On failure nothing is left open. */
-int hf__fifos_open(hf__fifos *fifos, const hf__sqlite_path *path, const hf_id *client, hf_error *err);
+[[nodiscard]] int hf__fifos_open(hf__fifos *fifos, const hf__sqlite_path *path, const hf_id *client, hf_error *err);
 
 /* With `leave`, the FIFO stays without a reader, so that other clients see leftover claims as dead. */
 void hf__fifos_close(hf__fifos *fifos, bool leave);
@@ -51,7 +51,7 @@ int hf__fifos_watch(const hf__fifos *fifos, const hf__liveness *liveness, hf__li
 size_t hf__fifos_dead(const hf__fifos *fifos, hf__liveness *clients, size_t max);
 
 /* Whether any client is alive, for a caller that has no FIFO yet. *found is meaningless after a failure. */
-int hf__fifos_any_alive(const hf__sqlite_path *path, bool *found, hf_error *err);
+[[nodiscard]] int hf__fifos_any_alive(const hf__sqlite_path *path, bool *found, hf_error *err);
 
 /* Whether no other live client is visible. */
 bool hf__fifos_alone(const hf__fifos *fifos);

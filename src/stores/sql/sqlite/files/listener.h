@@ -32,9 +32,9 @@ typedef struct hf__sqlite_listener {
     hf__wakeup          stopped;
 } hf__sqlite_listener;
 
-int  hf__sqlite_listener_open(hf__sqlite_listener *listener, const hf_store_env *env, const hf__fifos *fifos,
-                              hf_error *err);
-void hf__sqlite_listener_close(hf__sqlite_listener *listener);
+[[nodiscard]] int hf__sqlite_listener_open(hf__sqlite_listener *listener, const hf_store_env *env,
+                                           const hf__fifos *fifos, hf_error *err);
+void              hf__sqlite_listener_close(hf__sqlite_listener *listener);
 
 /* Registers a waiting claim with the clients that it must watch. Returns false if out of memory. */
 bool hf__sqlite_listener_add(hf__sqlite_listener *listener, const hf_claim *claim, const hf__liveness *clients,

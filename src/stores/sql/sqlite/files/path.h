@@ -25,14 +25,14 @@ typedef struct hf__sqlite_path {
 } hf__sqlite_path;
 
 /* Resolves and checks the path, and creates an empty file if it is missing. */
-int hf__sqlite_path_open(hf__sqlite_path *path, const hf_url *url, hf_error *err);
+[[nodiscard]] int hf__sqlite_path_open(hf__sqlite_path *path, const hf_url *url, hf_error *err);
 
 /* Returns HF_EREFUSED if the file was replaced or removed. Costs one stat(). */
-int hf__sqlite_path_same(const hf__sqlite_path *path, hf_error *err);
+[[nodiscard]] int hf__sqlite_path_same(const hf__sqlite_path *path, hf_error *err);
 
 /* Returns HF_EREFUSED if the -wal, -shm or -journal file belongs to another user, who may have planted it in a
  * shared folder. */
-int hf__sqlite_path_check_wal_files(const hf__sqlite_path *path, hf_error *err);
+[[nodiscard]] int hf__sqlite_path_check_wal_files(const hf__sqlite_path *path, hf_error *err);
 
 /* Gives a new file or folder the URL's permissions. For root, it also sets the database's owner. It takes a
  * descriptor because the name may refer to another file by now. Returns 0, or -1 with errno. */

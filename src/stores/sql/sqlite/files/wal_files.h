@@ -22,10 +22,10 @@ typedef struct hf__wal_file {
 void hf__wal_files_init(hf__wal_file wal_files[2]);
 
 /* Call this after the first read from the database, when the files exist. */
-int  hf__wal_files_open(hf__wal_file wal_files[2], const hf__sqlite_path *path, hf_error *err);
-void hf__wal_files_close(hf__wal_file wal_files[2]);
+[[nodiscard]] int hf__wal_files_open(hf__wal_file wal_files[2], const hf__sqlite_path *path, hf_error *err);
+void              hf__wal_files_close(hf__wal_file wal_files[2]);
 
 /* Returns HF_EREFUSED if a file was removed or replaced. */
-int hf__wal_files_same(const hf__wal_file wal_files[2], hf_error *err);
+[[nodiscard]] int hf__wal_files_same(const hf__wal_file wal_files[2], hf_error *err);
 
 #endif

@@ -12,11 +12,11 @@
 #include "stores/sql/sqlite/locks/transaction_state.h"
 
 /* These change no row. The second reads the whole queue if that is short, or if the excerpt has an expired claim. */
-int hf__txn_read_queue(hf__txn *txn);
-int hf__txn_read_excerpt(hf__txn *txn, const hf_claim *claim);
+[[nodiscard]] int hf__txn_read_queue(hf__txn *txn);
+[[nodiscard]] int hf__txn_read_excerpt(hf__txn *txn, const hf_claim *claim);
 
 /* Like hf__queue_position(), but it also counts the waiters that an excerpt leaves out. If they are too many,
  * the position is 0. */
-int hf__txn_position(hf__txn *txn, const hf__place *place, int64_t *position);
+[[nodiscard]] int hf__txn_position(hf__txn *txn, const hf__place *place, int64_t *position);
 
 #endif

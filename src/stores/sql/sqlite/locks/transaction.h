@@ -18,34 +18,36 @@
 
 /* The operations. Each fills in the request's result and `wakes`, and returns the status. The caller calls done(),
  * and first syncs a completion. */
-int hf__txn_attempt(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes);
-int hf__txn_release(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes);
-int hf__txn_renew(hf__txn *txn, hf_request *request);
-int hf__txn_break(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes);
-int hf__txn_detach_or_attach(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes);
+[[nodiscard]] int hf__txn_attempt(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes);
+[[nodiscard]] int hf__txn_release(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes);
+[[nodiscard]] int hf__txn_renew(hf__txn *txn, hf_request *request);
+[[nodiscard]] int hf__txn_break(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes);
+[[nodiscard]] int hf__txn_detach_or_attach(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes);
 
 /* Removes expired claims and those of dead clients from one name's queue. */
-int hf__txn_reap(hf__txn *txn, const char *name, size_t len, int64_t deadline_us, hf__txn_wakes *wakes, hf_error *err);
+[[nodiscard]] int hf__txn_reap(hf__txn *txn, const char *name, size_t len, int64_t deadline_us, hf__txn_wakes *wakes,
+                               hf_error *err);
 
 /* Adds the claims or the marks of the request's name, or else of the page, to a listing. It leaves out expired ones
  * and the claims of dead clients. */
-int hf__txn_list(hf__txn *txn, hf_request *request, hf__sql_page *page, hf__listing *listing);
+[[nodiscard]] int hf__txn_list(hf__txn *txn, hf_request *request, hf__sql_page *page, hf__listing *listing);
 
 void hf__txn_finish(hf__txn *txn);
 
 /* ---- For the operations ------------------------------------------------------------------------------------------ */
 
 /* Begins a write transaction, reads the name's queue and deletes expired claims. Rolls back on failure. */
-int hf__txn_begin(hf__txn *txn, const char *name, size_t len, int64_t deadline_us, hf__txn_wakes *wakes, hf_error *err);
+[[nodiscard]] int hf__txn_begin(hf__txn *txn, const char *name, size_t len, int64_t deadline_us, hf__txn_wakes *wakes,
+                                hf_error *err);
 
 /* The same for an attempt or a release, which need only an excerpt of a long queue (read_queue.h). */
-int hf__txn_begin_for(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes);
+[[nodiscard]] int hf__txn_begin_for(hf__txn *txn, hf_request *request, hf__txn_wakes *wakes);
 
 /* Reads the whole queue anew, and deletes expired claims. */
-int hf__txn_load_queue(hf__txn *txn);
+[[nodiscard]] int hf__txn_load_queue(hf__txn *txn);
 
 /* Collects the waiters to wake, and commits. Rolls back if nothing was written. */
-int hf__txn_commit(hf__txn *txn);
+[[nodiscard]] int hf__txn_commit(hf__txn *txn);
 
 /* Rolls back; returns `status`. */
 int hf__txn_rollback(hf__txn *txn, int status);
@@ -62,12 +64,12 @@ int hf__txn_remove(hf__txn *txn, hf__place *place);
  * end of the queue. With `all`, every other claim is checked. At a dead client in an excerpt, it returns
  * HF__TXN_NEEDS_QUEUE instead. */
 #define HF__TXN_NEEDS_QUEUE INT32_MAX
-int hf__txn_remove_dead(hf__txn *txn, const hf__place *place, bool all);
+[[nodiscard]] int hf__txn_remove_dead(hf__txn *txn, const hf__place *place, bool all);
 
 /* The mark of the transaction's name. hf__txn_write_mark() needs the row of the request's claim. */
-int hf__txn_read_mark(hf__txn *txn, hf__sql_mark *mark);
-int hf__txn_write_mark(hf__txn *txn, const hf_request *request);
-int hf__txn_end_try(hf__txn *txn, const hf_request *release);
-int hf__txn_remove_mark(hf__txn *txn, int64_t *removed);
+[[nodiscard]] int hf__txn_read_mark(hf__txn *txn, hf__sql_mark *mark);
+[[nodiscard]] int hf__txn_write_mark(hf__txn *txn, const hf_request *request);
+[[nodiscard]] int hf__txn_end_try(hf__txn *txn, const hf_request *release);
+int               hf__txn_remove_mark(hf__txn *txn, int64_t *removed);
 
 #endif
