@@ -65,6 +65,14 @@ def test_a_shared_name_excludes_a_writer_until_the_commit(bank, name):
         holdfast.lock_in(bank.db, shared=name)
 
 
+@only("psycopg-plain", "pymysql-plain")
+@pytest.mark.parametrize("shares", [False, True])
+def test_a_read_only_transaction_is_told_the_remedy(bank, name, shares):
+    with pytest.raises(holdfast.TransactionError, match="use a writable one"), bank.begun():
+        bank.run(f"{'START' if bank.dialect == 'mysql' else 'SET'} TRANSACTION READ ONLY")
+        holdfast.lock_in(bank.db, *[name] * (not shares), shared=[name] * shares)
+
+
 @through("")
 @in_loop
 async def test_the_async_form_shares(bank, way, name):

@@ -37,7 +37,7 @@ def code_and_advice(error):
         refusals.raise_if_refusal(error, "name")
     except holdfast.Error as refusal:
         return CODES[type(refusal)], str(refusal).lower()
-    if refusals.is_aborted(error) or refusals.is_read_only(error):
+    if refusals.is_aborted(error):
         return "HF_ETRANSACTION", ""
     if refusals.is_timeout(error):
         return "HF_BUSY", take_over.advice(error)

@@ -180,6 +180,10 @@ def raise_if_refusal(error: Exception, name: str, routine: str = "guard") -> Non
         raise InvalidArgument(f"a statement of {name!r} is too long; raise the server's max_allowed_packet") from error
     if _has_code(error, "1449"):
         raise TransactionError(f"{text}; create that account, and grant it rights on this database") from error
+    if _has_code(error, *table.READ_ONLY):
+        raise TransactionError(
+            f"the transaction of {name!r} is read-only; use a writable one, on the primary"
+        ) from error
     raise_if_schema_error(error)
 
 
@@ -227,10 +231,6 @@ def is_too_large(error: BaseException) -> bool:
 def is_aborted(error: Exception) -> bool:
     """Return whether PostgreSQL refuses all statements, because an earlier one has failed."""
     return _state(error) == "25P02"
-
-
-def is_read_only(error: Exception) -> bool:
-    return _has_code(error, *table.READ_ONLY)
 
 
 def is_from_hook(error: BaseException) -> bool:

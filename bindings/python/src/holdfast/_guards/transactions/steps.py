@@ -28,7 +28,6 @@ from ..refusals import (
     is_aborted,
     is_conflict,
     is_outdated,
-    is_read_only,
     is_timeout,
     raise_if_early_commit,
     raise_if_refusal,
@@ -481,8 +480,6 @@ class Flow:
             raise_if_refusal(error, self._name)
             if name in _CLOSINGS and is_aborted(error):
                 refuse_early_end()
-            if is_read_only(error):
-                raise TransactionError(f"the transaction of {self._name!r} is read-only; use a writable one") from error
             raise
 
     def _run(self, name: str, values: Row, is_last: bool) -> Awaitable[Any]:
