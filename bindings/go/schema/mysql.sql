@@ -176,14 +176,20 @@ BEGIN
     SELECT variable_value INTO rollbacks FROM performance_schema.session_status WHERE variable_name = 'Handler_savepoint_rollback';
 END
 ----
--- On MySQL, call it before a lock uses any table. It sets @holdfast_snapshot to 'none' if the transaction has none for certain,
--- to 'unknown' if a rollback to holdfast_probe may close a snapshot that this call opens, or else to 'possible'. If it
--- `must_decide`, it takes longer, and never says 'unknown'.
+-- Call it before a lock uses any table. It refuses autocommit, and sets @holdfast_snapshot to 'none' if the transaction has
+-- none for certain, to 'unknown' if a rollback to holdfast_probe may close a snapshot that this call opens, or else to
+-- 'possible'. Only MySQL says 'unknown'. If it `must_decide`, it takes longer instead.
 CREATE PROCEDURE IF NOT EXISTS holdfast_probe(must_decide BOOLEAN)
 probing: BEGIN
     DECLARE EXIT HANDLER FOR 1305 CALL holdfast_need_transaction();
 
-    IF NOT @@autocommit THEN
+    IF TRUE /*!80000 AND FALSE */ THEN
+        SET @holdfast_snapshot = IF(TRUE /*M! AND @@in_transaction */, 'possible', 'none');
+        IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
+            CALL holdfast_need_transaction();
+        END IF;
+        LEAVE probing;
+    ELSEIF NOT @@autocommit THEN
         BEGIN
             DECLARE EXIT HANDLER FOR 1227, 1766 BEGIN END; -- the assignment changes nothing, but fails after BEGIN or the use of a table
             SET /*!80000 session_track_gtids = @@session_track_gtids, */ @holdfast_snapshot = 'none';
@@ -479,13 +485,8 @@ BEGIN
         SET next_stamp = 2;
     ELSEIF LEFT(bytes, 1) = _binary'=' THEN
         SET next_stamp = 2, @holdfast_snapshot = 'waived';
-    ELSEIF FALSE /*!80000 OR TRUE */ THEN
-        CALL holdfast_probe(LENGTH(bytes) > 87);
     ELSE
-        SET @holdfast_snapshot = IF(TRUE /*M! AND @@in_transaction */, 'possible', 'none');
-        IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
-            CALL holdfast_need_transaction();
-        END IF;
+        CALL holdfast_probe(LENGTH(bytes) > 87);
     END IF;
     guarding: LOOP
         BEGIN
@@ -1083,9 +1084,24 @@ waiting: BEGIN
     UNTIL wait_ms <= 0 OR misses = 100 END REPEAT; -- the inserter may be waiting for this very transaction
 END
 ----
--- Repairs the session after an error of holdfast_begin_work, and raises a clearer one if there is any.
-CREATE PROCEDURE IF NOT EXISTS holdfast_explain_lock(failure INT)
+-- Lets a call for several names undo its work after a timeout. That frees the names if the transaction has done nothing else.
+CREATE PROCEDURE IF NOT EXISTS holdfast_begin_set(OUT can_undo BOOLEAN)
 BEGIN
+    DECLARE EXIT HANDLER FOR 1178 BEGIN END; -- MariaDB refuses savepoints after a read of an Aria table
+
+    SAVEPOINT holdfast_set;
+    SET can_undo = TRUE;
+END
+----
+-- Repairs the session after an error of holdfast_begin_work, and raises a clearer one if there is any.
+CREATE PROCEDURE IF NOT EXISTS holdfast_explain_lock(failure INT, can_undo BOOLEAN)
+BEGIN
+    IF failure = 1205 AND can_undo THEN
+        BEGIN
+            DECLARE EXIT HANDLER FOR 1305 BEGIN END; -- the timeout has rolled the transaction back
+            ROLLBACK TO holdfast_set;
+        END;
+    END IF;
     CALL holdfast_end_work('-', 0);
     IF failure = 1020 THEN
         CALL holdfast_refuse_snapshot();
@@ -1113,11 +1129,11 @@ BEGIN
     DECLARE signature BIGINT DEFAULT (CONNECTION_ID() ^ CRC32(CONCAT(@@hostname, @@port))) & 4294967295;
     DECLARE next_digest INT DEFAULT 1;
     DECLARE left_ms BIGINT DEFAULT wait_ms;
-    DECLARE step, written, failure BIGINT;
+    DECLARE step, written, failure, can_undo BIGINT;
     DECLARE digest VARBINARY(32);
     DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN
         GET DIAGNOSTICS CONDITION 1 failure = MYSQL_ERRNO;
-        CALL holdfast_explain_lock(failure);
+        CALL holdfast_explain_lock(failure, can_undo);
         RESIGNAL;
     END;
 
@@ -1128,12 +1144,12 @@ BEGIN
     END IF;
     IF permits & 4 THEN
         SET permits = permits - 4, stamps = CONCAT_WS(_binary',', stamps, digests);
-    ELSEIF FALSE /*!80000 OR TRUE */ THEN
-        CALL holdfast_probe(LENGTH(digests) > 32);
+    ELSEIF LENGTH(digests) = 32 THEN
+        CALL holdfast_probe(FALSE);
     ELSE
-        SET @holdfast_snapshot = IF(TRUE /*M! AND @@in_transaction */, 'possible', 'none');
-        IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
-            CALL holdfast_need_transaction();
+        CALL holdfast_probe(TRUE);
+        IF @holdfast_snapshot = 'none' /*M! OR TRUE */ THEN -- otherwise MySQL would turn the lock of a new row into one of its gap
+            CALL holdfast_begin_set(can_undo);
         END IF;
     END IF;
     IF @holdfast_passed IS NOT NULL OR @holdfast_works IS NOT NULL THEN
@@ -1422,7 +1438,7 @@ END
 CREATE PROCEDURE IF NOT EXISTS holdfast_begin_shared(tag VARBINARY(255), digests LONGBLOB, shared LONGBLOB, stamps LONGBLOB, wait_ms BIGINT, permits INT)
 BEGIN
     DECLARE next_shared INT DEFAULT 1;
-    DECLARE failure BIGINT;
+    DECLARE failure, can_undo BIGINT;
 
     IF ((tag = '-' OR LENGTH(tag) = 32 AND UNHEX(tag) IS NOT NULL) AND (digests = '-' OR LENGTH(digests) MOD 33 = 32)
         AND LENGTH(shared) MOD 33 = 32 AND wait_ms >= 0) IS NOT TRUE THEN
@@ -1433,18 +1449,12 @@ BEGIN
     BEGIN
         DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN
             GET DIAGNOSTICS CONDITION 1 failure = MYSQL_ERRNO;
-            CALL holdfast_explain_lock(failure);
+            CALL holdfast_explain_lock(failure, can_undo);
             RESIGNAL;
         END;
         CALL holdfast_take_slot();
-        IF FALSE /*!80000 OR TRUE */ THEN
-            CALL holdfast_probe(TRUE);
-        ELSE
-            SET @holdfast_snapshot = IF(TRUE /*M! AND @@in_transaction */, 'possible', 'none');
-            IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
-                CALL holdfast_need_transaction();
-            END IF;
-        END IF;
+        CALL holdfast_probe(TRUE);
+        CALL holdfast_begin_set(can_undo); -- a gate must not commit without its name's bit
         SET @holdfast_session_wait = @@innodb_lock_wait_timeout;
         -- All rows are locked before the checks of the snapshot, which on MySQL may open one.
         CALL holdfast_take_rows(NULLIF(digests, '-'), shared, CONCAT_WS(_binary',', stamps, @holdfast_passed, @holdfast_works),

@@ -24,9 +24,13 @@ SELECT ARRAY(SELECT unnest('{holdfast_done,holdfast_guards}'::name[]) AS name
         FROM pg_proc WHERE proname = 'holdfast_schema_digest' AND pronamespace = here)
 INTO missing, was_installed, is_afresh, receipt;
 
--- Nothing is to do if this revision or a later one was installed, and is unchanged.
+-- Nothing is to do if this revision or a later one was installed, and is unchanged. Drizzle drops sequences that it does not
+-- know. Only shared names need holdfast_turn, so its loss must not fail the installation of an account that cannot mend it.
 IF missing = '{}' AND NOT is_afresh AND receipt IS NOT NULL THEN
-    IF receipt[2] = holdfast_schema_digest(here) AND receipt[1]::int >= revision THEN
+    IF receipt[2] = holdfast_schema_digest(here) AND receipt[1]::int >= revision AND (
+        SELECT bool_or(relname = 'holdfast_turn' OR NOT pg_has_role(relowner, 'USAGE'))
+        FROM pg_class WHERE relname IN ('holdfast_turn', 'holdfast_guards') AND relnamespace = here
+    ) THEN
         RETURN;
     END IF;
 END IF;
@@ -310,21 +314,11 @@ EXCEPTION WHEN insufficient_privilege THEN
 END $$;
 
 -- Takes an advisory lock, and returns false if the time is up first.
-CREATE OR REPLACE FUNCTION holdfast_lock_until(key bigint, deadline timestamptz) RETURNS boolean
+CREATE OR REPLACE FUNCTION holdfast_take_until(key bigint, shares boolean, deadline timestamptz) RETURNS boolean
 LANGUAGE plpgsql SET lock_timeout = 0 AS $$
 BEGIN
     PERFORM holdfast_limit_wait(1 - holdfast_ms_since(deadline));
-    PERFORM pg_advisory_xact_lock(key);
-    RETURN true;
-EXCEPTION WHEN lock_not_available THEN
-    RETURN false;
-END $$;
-
-CREATE OR REPLACE FUNCTION holdfast_share_until(key bigint, deadline timestamptz) RETURNS boolean
-LANGUAGE plpgsql SET lock_timeout = 0 AS $$
-BEGIN
-    PERFORM holdfast_limit_wait(1 - holdfast_ms_since(deadline));
-    PERFORM pg_advisory_xact_lock_shared(key);
+    PERFORM CASE WHEN shares THEN pg_advisory_xact_lock_shared(key) ELSE pg_advisory_xact_lock(key) END;
     RETURN true;
 EXCEPTION WHEN lock_not_available THEN
     RETURN false;
@@ -349,11 +343,8 @@ BEGIN
     IF substr(mine, 38, 19)::numeric = 0 THEN
         IF holdfast_has_row(substr(mine, 5, 32)) THEN -- whoever has the advisory lock is waiting for this transaction
             RETURN;
-        ELSIF holdfast_silence() = 0 AND shares THEN
-            PERFORM pg_advisory_xact_lock_shared(name_key);
-            RETURN;
         ELSIF holdfast_silence() = 0 THEN
-            PERFORM pg_advisory_xact_lock(name_key);
+            PERFORM CASE WHEN shares THEN pg_advisory_xact_lock_shared(name_key) ELSE pg_advisory_xact_lock(name_key) END;
             RETURN;
         END IF;
         pause := greatest(pause, silence * interval '1 s' / 3);
@@ -372,7 +363,7 @@ BEGIN
             END IF;
         END IF;
         due := least(deadline, due, clock_timestamp() + pause);
-        IF (CASE WHEN shares THEN holdfast_share_until(name_key, due) ELSE holdfast_lock_until(name_key, due) END) THEN
+        IF holdfast_take_until(name_key, shares, due) THEN
             RETURN;
         ELSIF clock_timestamp() >= deadline THEN
             RAISE lock_not_available USING MESSAGE = 'lock timeout; take-over is on, but ' ||
@@ -480,9 +471,9 @@ BEGIN
 END $$;
 
 -- An account that was granted the older routines one by one must not need these. They run with their caller's rights.
-GRANT EXECUTE ON FUNCTION holdfast_silence, holdfast_fence_base, holdfast_earlier_holder, holdfast_end_if_silent, holdfast_lock_until,
+GRANT EXECUTE ON FUNCTION holdfast_silence, holdfast_fence_base, holdfast_earlier_holder, holdfast_end_if_silent, holdfast_take_until,
     holdfast_await_name, holdfast_has_room, holdfast_announce, holdfast_pass_unannounced, holdfast_probes, holdfast_keep_alive,
-    holdfast_share_until, holdfast_unannounced_key, holdfast_go_unannounced, holdfast_pass_unwatched TO PUBLIC;
+    holdfast_unannounced_key, holdfast_go_unannounced, holdfast_pass_unwatched TO PUBLIC;
 
 -- Guards. holdfast_open calls holdfast_join, and plain SQL may call either guard.
 
@@ -724,8 +715,8 @@ BEGIN
 END $$;
 
 -- Locks the rows in the order of a guarded transaction. The server grants the advisory lock of an announcement in the
--- order of arrival. A wait for the row alone would begin anew after each holder.
-CREATE OR REPLACE FUNCTION holdfast_lock_rows(digests text[], wait_ms bigint) RETURNS void LANGUAGE plpgsql SET lock_timeout = 0 AS $$
+-- order of arrival. A wait for the row alone would begin anew after each holder. A digest that ends with ':' is shared.
+CREATE OR REPLACE FUNCTION holdfast_take_rows(digests text[], wait_ms bigint) RETURNS void LANGUAGE plpgsql SET lock_timeout = 0 AS $$
 DECLARE
     began        timestamptz := clock_timestamp();
     alone        timestamptz := holdfast_alone_at();
@@ -739,6 +730,10 @@ BEGIN
         digests := ARRAY(SELECT DISTINCT d COLLATE "C" FROM unnest(digests) d ORDER BY 1);
     END IF;
     FOREACH digest IN ARRAY digests LOOP
+        IF octet_length(digest) > 32 THEN
+            wait := holdfast_share(left(digest, 32), wait_ms - holdfast_ms_since(began), alone);
+            CONTINUE;
+        END IF;
         wait := holdfast_limit_wait(wait_ms - holdfast_ms_since(began));
         is_announced := holdfast_announce('hs1-' || digest || '-0000000000000000000');
         -- Even a free name may wait for the table to grow, or while its row is being pruned.
@@ -754,6 +749,7 @@ BEGIN
         END IF;
     END LOOP;
 END $$;
+GRANT EXECUTE ON FUNCTION holdfast_take_rows TO PUBLIC;
 
 -- Locks one name until the transaction ends. Clients pass '#holdfast-digests:' and a list, which no encoding can change.
 CREATE OR REPLACE FUNCTION holdfast_lock(name text, wait_ms bigint) RETURNS void LANGUAGE plpgsql AS $$
@@ -770,10 +766,10 @@ BEGIN
     ELSIF (wait_ms >= 0 AND octet_length(list) = 33 * cardinality(digests) - 1 AND list COLLATE "C" !~ '[^0-9a-f,]') IS NOT TRUE THEN
         PERFORM holdfast_refuse('LK003', 'pass names or their digests, and a wait_ms of 0 or more');
     ELSIF current_setting('transaction_isolation') = 'read committed' THEN -- a handler would cost a subtransaction
-        done := holdfast_lock_rows(digests, wait_ms);
+        done := holdfast_take_rows(digests, wait_ms);
     ELSE
         BEGIN
-            done := holdfast_lock_rows(digests, wait_ms);
+            done := holdfast_take_rows(digests, wait_ms);
         EXCEPTION WHEN serialization_failure THEN
             PERFORM holdfast_refuse('LK008', 'the snapshot of this transaction has missed a holder of the lock; retry the whole transaction');
         END;
@@ -838,6 +834,81 @@ BEGIN
     works := set_config('holdfast.works', replace(works, entry, ''), true);
 END $$;
 
+-- A writer above READ COMMITTED has its snapshot before it waits, so the readers for which it waits refuse it. It then reserves
+-- the turn, and new readers give way to its next attempt: see src/transaction/shared-locks.md. No lock depends on the turn.
+--
+-- Only a sequence keeps a value through a rollback. Its low 32 bits stand for the names, the next 16 for the writer's process,
+-- and the highest 15 for the time. 0 means that nobody has the turn.
+CREATE SEQUENCE IF NOT EXISTS holdfast_turn MINVALUE 0;
+GRANT SELECT, UPDATE ON SEQUENCE holdfast_turn TO PUBLIC;
+
+-- Tenths of a second.
+CREATE OR REPLACE FUNCTION holdfast_turn_time() RETURNS bigint LANGUAGE sql AS $$
+    SELECT (10 * date_part('epoch', clock_timestamp()))::bigint & 32767
+$$;
+
+-- The three bits that stand for a name. A reader whose name has the same bits by chance only pauses.
+CREATE OR REPLACE FUNCTION holdfast_turn_bits(digest text) RETURNS bigint LANGUAGE sql IMMUTABLE AS $$
+    SELECT bit_or(1::bigint << (byte & 31)) FROM generate_series(0, 2) place, get_byte(decode(left(digest, 6), 'hex'), place) byte
+$$;
+
+-- Adds a name that has had readers to those that this transaction writes, and returns the bits of them all.
+CREATE OR REPLACE FUNCTION holdfast_want_turn(digest text) RETURNS bigint LANGUAGE plpgsql AS $$
+DECLARE
+    earlier bigint := coalesce(nullif(current_setting('holdfast.wanted', true), '')::bigint, 0);
+BEGIN
+    RETURN set_config('holdfast.wanted', (earlier | holdfast_turn_bits(digest))::text, true);
+END $$;
+
+-- The turn covers the transaction's earlier names too, or its attempts could fail at each name by turns.
+CREATE OR REPLACE FUNCTION holdfast_reserve_turn(digest text) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+    PERFORM setval('holdfast_turn', (holdfast_turn_time() << 48) | ((pg_backend_pid() & 65535)::bigint << 32) | holdfast_want_turn(digest))
+    WHERE has_table_privilege('holdfast_guards', 'UPDATE'); -- PostgREST lets anybody call this function
+END $$;
+
+-- Ends the turn once a writer has all its names. Readers then queue behind its locks. A sequence can only be scanned,
+-- and without enable_seqscan the server would find that so costly that it compiles the query.
+CREATE OR REPLACE FUNCTION holdfast_use_turn(digest text) RETURNS void LANGUAGE plpgsql SET enable_seqscan = on AS $$
+DECLARE
+    taken bigint := holdfast_want_turn(digest);
+BEGIN
+    PERFORM setval('holdfast_turn', 0) FROM holdfast_turn WHERE last_value <> 0 AND last_value & 4294967295 & ~taken = 0;
+END $$;
+
+-- Whether another process has the turn for one of these names. A turn lasts for a second. The writer's own process passes, so
+-- that a reader can upgrade, and so that paused readers cannot keep the last connection of a pool from the writer.
+CREATE OR REPLACE FUNCTION holdfast_is_reserved(digests text[]) RETURNS boolean LANGUAGE plpgsql SET enable_seqscan = on AS $$
+DECLARE
+    turn bigint := (SELECT last_value FROM holdfast_turn);
+BEGIN
+    IF turn = 0 THEN
+        RETURN false;
+    ELSIF (holdfast_turn_time() - (turn >> 48)) & 32767 > 10 THEN
+        PERFORM setval('holdfast_turn', 0);
+        RETURN false;
+    END IF;
+    RETURN (turn >> 32) & 65535 <> pg_backend_pid() & 65535
+        AND EXISTS (SELECT FROM unnest(digests) digest WHERE holdfast_turn_bits(digest) & ~turn = 0);
+END $$;
+
+-- Waits for the end of the turn, and returns false if the time is up first. The reader then goes ahead, because the
+-- writer may never come.
+CREATE OR REPLACE FUNCTION holdfast_give_way(digests text[], wait_ms bigint) RETURNS boolean LANGUAGE plpgsql SET lock_timeout = 0 AS $$
+DECLARE
+    deadline timestamptz := clock_timestamp() + holdfast_limit_wait(wait_ms)::interval;
+BEGIN
+    LOOP
+        PERFORM pg_sleep(0.005);
+        EXIT WHEN clock_timestamp() >= deadline OR NOT holdfast_is_reserved(digests);
+    END LOOP;
+    RETURN clock_timestamp() < deadline;
+END $$;
+
+-- An account that was granted the older routines one by one must not need these. They run with their caller's rights.
+GRANT EXECUTE ON FUNCTION holdfast_turn_time, holdfast_turn_bits, holdfast_want_turn, holdfast_reserve_turn, holdfast_use_turn,
+    holdfast_is_reserved, holdfast_give_way TO PUBLIC;
+
 -- Shared transaction locks: see src/transaction/shared-locks.md. The rows that readers leave in holdfast_guards are named
 -- after the digest: 'DIGEST:SLOT' is a trace, and 'DIGEST:' is the marker, which says that the name may have traces.
 
@@ -849,6 +920,8 @@ $$;
 -- Fails if the snapshot has missed a reader. Its caller has the name's row, at a level above READ COMMITTED. ON CONFLICT
 -- fails for a row that the snapshot does not show. At SERIALIZABLE, a read of the marker would make other names conflict.
 CREATE OR REPLACE FUNCTION holdfast_check_readers(digest text) RETURNS void LANGUAGE plpgsql SET enable_seqscan = off AS $$
+DECLARE
+    has_marker boolean;
 BEGIN
     IF current_setting('transaction_isolation') <> 'serializable' THEN
         IF NOT EXISTS (SELECT FROM holdfast_guards WHERE name = digest || ':') THEN
@@ -857,13 +930,19 @@ BEGIN
     END IF;
     BEGIN
         INSERT INTO holdfast_guards VALUES (digest || ':', '', now()) ON CONFLICT DO NOTHING;
-        IF NOT FOUND THEN
+        has_marker := NOT FOUND;
+        IF has_marker THEN
             INSERT INTO holdfast_guards SELECT digest || ':' || slot, '', now() FROM generate_series(0, holdfast_slots() - 1) slot
             ON CONFLICT DO NOTHING;
         END IF;
         RAISE raise_exception;
     EXCEPTION WHEN raise_exception THEN
-        RETURN;
+        IF has_marker THEN
+            PERFORM holdfast_use_turn(digest);
+        END IF;
+    WHEN serialization_failure THEN
+        PERFORM holdfast_reserve_turn(digest);
+        RAISE;
     END;
 END $$;
 
@@ -924,26 +1003,26 @@ EXCEPTION WHEN raise_exception THEN
 END $$;
 
 -- Writes a trace, unless another open transaction has the slot.
-CREATE OR REPLACE FUNCTION holdfast_try_slot(digest text, slot int) RETURNS boolean LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION holdfast_try_slot(digest text, slot int, alone timestamptz) RETURNS boolean LANGUAGE plpgsql AS $$
 BEGIN
-    INSERT INTO holdfast_guards SELECT digest || ':' || slot, '', clock_timestamp(), holdfast_alone_at()
+    INSERT INTO holdfast_guards SELECT digest || ':' || slot, '', clock_timestamp(), alone
     WHERE pg_try_advisory_xact_lock(hashtext('holdfast_slot'), slot)
     ON CONFLICT (name) DO UPDATE SET used_at = excluded.used_at, alone_at = excluded.alone_at;
     RETURN FOUND;
 END $$;
 
 -- Writes a trace into a slot that no other open transaction uses, and that the snapshot shows as it is.
-CREATE OR REPLACE FUNCTION holdfast_leave_trace(digest text) RETURNS void LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION holdfast_leave_trace(digest text, alone timestamptz) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
     slots int := holdfast_slots();
 BEGIN
     FOR step IN 0 .. slots - 1 LOOP
         IF current_setting('transaction_isolation') = 'read committed' THEN -- a handler would cost a subtransaction
-            CONTINUE WHEN NOT holdfast_try_slot(digest, (pg_backend_pid() + step) % slots);
+            CONTINUE WHEN NOT holdfast_try_slot(digest, (pg_backend_pid() + step) % slots, alone);
             RETURN;
         END IF;
         BEGIN
-            CONTINUE WHEN NOT holdfast_try_slot(digest, (pg_backend_pid() + step) % slots);
+            CONTINUE WHEN NOT holdfast_try_slot(digest, (pg_backend_pid() + step) % slots, alone);
             RETURN;
         EXCEPTION WHEN serialization_failure THEN
             NULL;
@@ -952,14 +1031,20 @@ BEGIN
     RAISE serialization_failure;
 END $$;
 
--- Takes one name shared. The advisory lock's queue makes new readers wait behind a writer. Unless the reader `announces`
--- itself in that way, it has only the row.
-CREATE OR REPLACE FUNCTION holdfast_share(digest text, wait_ms bigint, announces boolean) RETURNS void LANGUAGE plpgsql SET lock_timeout = 0 AS $$
+-- Takes one name shared. The advisory lock's queue makes new readers wait behind a writer. The setting holdfast.shared counts
+-- the names, as holdfast_announce does. Once the server has no room for their advisory locks, a reader has only the row.
+CREATE OR REPLACE FUNCTION holdfast_share(digest text, wait_ms bigint, alone timestamptz) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
-    began    timestamptz := clock_timestamp();
-    name_key bigint := hashtextextended(digest COLLATE "C", 'holdfast_guards'::regclass::oid::bigint);
-    done     text := holdfast_limit_wait(wait_ms);
+    began     timestamptz := clock_timestamp();
+    name_key  bigint := hashtextextended(digest COLLATE "C", 'holdfast_guards'::regclass::oid::bigint);
+    earlier   int := coalesce(nullif(current_setting('holdfast.shared', true), '')::int, 0);
+    announces boolean := earlier >= 0;
+    done      text := holdfast_limit_wait(wait_ms);
 BEGIN
+    IF earlier >= 16 AND earlier & (earlier - 1) = 0 THEN
+        announces := holdfast_has_room();
+    END IF;
+    done := set_config('holdfast.shared', CASE WHEN announces THEN earlier + 1 ELSE -1 END::text, true);
     IF announces THEN
         IF NOT pg_try_advisory_xact_lock_shared(name_key) THEN
             done := holdfast_await_name(name_key, 'hs1-' || digest || '-0000000000000000000-shared');
@@ -968,57 +1053,44 @@ BEGIN
     END IF;
     done := holdfast_limit_wait(greatest(wait_ms - holdfast_ms_since(began), 1000)); -- a row may be being pruned
     done := holdfast_share_row(digest, NOT announces OR holdfast_has_unannounced());
-    done := holdfast_leave_trace(digest);
+    done := holdfast_leave_trace(digest, alone);
 END $$;
 
--- Takes both lists of digests in their common order. A digest that is in both is exclusive.
-CREATE OR REPLACE FUNCTION holdfast_share_rows(digests text[], shared text[], wait_ms bigint) RETURNS void LANGUAGE plpgsql AS $$
+-- Takes both lists of digests. If the reader is `polite`, and a writer has the turn for a shared name, it frees them again, and
+-- returns false. It looks for the turn last, because the writer for which it has waited may just have reserved it.
+CREATE OR REPLACE FUNCTION holdfast_share_rows(digests text[], shared text[], wait_ms bigint, polite boolean) RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
-    began     timestamptz := clock_timestamp();
-    done      text := holdfast_keep_alive();
-    readings  int := 0;
-    announces boolean := true;
-    item      record;
+    done text;
 BEGIN
-    SET CONSTRAINTS holdfast_at_commit DEFERRED;
-    IF digests = '{}' AND cardinality(shared) = 1 THEN
-        done := holdfast_share(shared[1], wait_ms, true);
-        RETURN;
+    done := holdfast_take_rows(digests || shared, wait_ms);
+    IF polite AND holdfast_is_reserved(shared) THEN
+        RAISE object_in_use;
     END IF;
-    FOR item IN SELECT digest COLLATE "C", bool_or(place <= cardinality(digests)) AS is_exclusive
-        FROM unnest(digests || shared) WITH ORDINALITY AS items (digest, place) GROUP BY 1 ORDER BY 1
-    LOOP
-        IF item.is_exclusive THEN
-            done := holdfast_lock_rows(ARRAY[item.digest], wait_ms - holdfast_ms_since(began));
-            CONTINUE;
-        END IF;
-        IF announces AND readings >= 16 AND readings & (readings - 1) = 0 THEN -- as in holdfast_announce
-            announces := holdfast_has_room();
-        END IF;
-        readings := readings + 1;
-        done := holdfast_share(item.digest, wait_ms - holdfast_ms_since(began), announces);
-    END LOOP;
+    RETURN true;
+EXCEPTION WHEN object_in_use THEN
+    RETURN false;
+WHEN serialization_failure THEN
+    PERFORM holdfast_refuse('LK008', 'the snapshot of this transaction has missed a holder of the lock; retry the whole transaction');
 END $$;
 
 -- holdfast_begin_work with a second list, of the shared names. '-' stands for no tag, and for an empty first list.
 CREATE OR REPLACE FUNCTION holdfast_begin_shared(tag text, digests text, shared text, wait_ms bigint) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
-    list text := concat_ws(',', nullif(digests, '-'), shared);
-    done text;
+    began    timestamptz := clock_timestamp();
+    list     text := concat_ws(',', nullif(digests, '-'), shared);
+    to_write text[] := string_to_array(replace(digests, '-', ''), ',');
+    to_read  text[] := string_to_array(shared, ',');
+    polite   boolean := true;
+    done     text;
 BEGIN
     IF (wait_ms >= 0 AND digests <> '' AND shared <> '' AND list COLLATE "C" !~ '[^0-9a-f,]'
-        AND octet_length(list) = 33 * cardinality(string_to_array(list, ',')) - 1) IS NOT TRUE THEN
+        AND octet_length(list) = 33 * cardinality(to_write || to_read) - 1) IS NOT TRUE THEN
         PERFORM holdfast_refuse('LK003', 'pass names or their digests, and a wait_ms of 0 or more');
     END IF;
-    IF current_setting('transaction_isolation') = 'read committed' THEN
-        done := holdfast_share_rows(string_to_array(replace(digests, '-', ''), ','), string_to_array(shared, ','), wait_ms);
-    ELSE
-        BEGIN
-            done := holdfast_share_rows(string_to_array(replace(digests, '-', ''), ','), string_to_array(shared, ','), wait_ms);
-        EXCEPTION WHEN serialization_failure THEN
-            PERFORM holdfast_refuse('LK008', 'the snapshot of this transaction has missed a holder of the lock; retry the whole transaction');
-        END;
-    END IF;
+    to_read := ARRAY(SELECT unnest(to_read) || ':' EXCEPT SELECT unnest(to_write) || ':'); -- a name in both lists is exclusive
+    WHILE NOT holdfast_share_rows(to_write, to_read, wait_ms - holdfast_ms_since(began), polite) LOOP
+        polite := holdfast_give_way(to_read, greatest(wait_ms, 100) - holdfast_ms_since(began));
+    END LOOP;
     IF tag <> '-' THEN
         done := set_config('holdfast.works', concat(current_setting('holdfast.works', true), '[', tag, ']'), true);
     END IF;
@@ -1603,13 +1675,14 @@ CREATE OR REPLACE FUNCTION holdfast_schema_digest(place oid) RETURNS text LANGUA
             add_check, add_checks, alone_at, announce, at_commit, await_blockers, await_name, before_commit,
             begin_shared, begin_work, blocks_others, broken, bypass, check_commit, check_readers, check_rule, close,
             close_mark, complete, create_check, create_checks, digests_of, earlier_holder, end_if_silent, end_work,
-            fence_base, go_unannounced, guard, has_columns, has_older_checks, has_read, has_room, has_row,
-            has_unannounced, is_own, is_recent, join, keep_alive, leave_trace, limit_wait, lock, lock_of, lock_rows,
-            lock_shared, lock_tables, lock_until, locks_for, mark_name, mark_shared, may_update, may_update_in,
-            may_write, may_write_in, ms_since, note_bound_pass, note_pass, note_passes, once, open, open_mark,
-            pass_unannounced, pass_unwatched, prepare_first_rule, probes, protect, protect_bound, protected, prune,
-            record_rule, refuse, schema_digest, set_note_triggers, set_rule, share, share_row, share_rows, share_until,
-            silence, slots, sweep, take_over, try_once, try_shared, try_slot, try_work, unannounced_key, unguarded
+            fence_base, give_way, go_unannounced, guard, has_columns, has_older_checks, has_read, has_room, has_row,
+            has_unannounced, is_own, is_recent, is_reserved, join, keep_alive, leave_trace, limit_wait, lock, lock_of,
+            lock_rows, lock_shared, lock_tables, lock_until, locks_for, mark_name, mark_shared, may_update,
+            may_update_in, may_write, may_write_in, ms_since, note_bound_pass, note_pass, note_passes, once, open,
+            open_mark, pass_unannounced, pass_unwatched, prepare_first_rule, probes, protect, protect_bound, protected,
+            prune, record_rule, refuse, reserve_turn, schema_digest, set_note_triggers, set_rule, share, share_row,
+            share_rows, silence, slots, sweep, take_over, take_rows, take_until, try_once, try_shared, try_slot,
+            try_work, turn_bits, turn_time, unannounced_key, unguarded, use_turn, want_turn
         }'::text[])
     )), triggers AS (SELECT proname FROM pg_trigger JOIN routines ON routines.oid = tgfoid)
     SELECT encode(sha256(convert_to(concat(

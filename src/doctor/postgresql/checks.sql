@@ -139,5 +139,5 @@ HAVING count(*) > 0
 ---- sessions
 -- Only a guard that must wait calls these, so the trial does not.
 SELECT 'note', format('for take-over, %s lacks EXECUTE on %s', current_user, string_agg('holdfast_' || name, ', ')), 'grant it'
-FROM unnest('{await_name,earlier_holder,end_if_silent,lock_until,has_room,pass_unannounced}'::text[]) name
+FROM unnest('{await_name,earlier_holder,end_if_silent,take_until,has_room,pass_unannounced}'::text[]) name
 WHERE NOT has_function_privilege(to_regproc('holdfast_' || name), 'EXECUTE') HAVING count(*) > 0

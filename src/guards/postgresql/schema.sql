@@ -30,6 +30,8 @@ BEGIN
 
 \ir schema/transaction_lock.sql
 
+\ir schema/turn.sql
+
 \ir schema/shared_lock.sql
 
 \ir schema/prune.sql

@@ -16,6 +16,7 @@ BEGIN
     END IF;
     PERFORM pg_advisory_xact_lock(hashtext('holdfast_guards'));
     EXECUTE format('DROP TABLE IF EXISTS %s.holdfast_guards, %1$s.holdfast_done', here);
+    EXECUTE format('DROP SEQUENCE IF EXISTS %s.holdfast_turn', here);
     FOR own IN SELECT tgname, tgrelid::regclass FROM pg_trigger WHERE tgfoid = ANY (routines) AND tgparentid = 0 LOOP
         EXECUTE format('DROP TRIGGER %I ON %s', own.tgname, own.tgrelid);
     END LOOP;

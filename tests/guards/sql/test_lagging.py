@@ -134,6 +134,14 @@ def check_that_a_migration_ends_no_transaction(session):
     session("COMMIT")
 
 
+def check_that_no_name_is_shared(session):
+    session.begin()
+    with refused("LK003.*take these names exclusively"):
+        session("CALL holdfast_lock_shared('quota', 'event', 0)")
+    session("""CALL holdfast_lock_shared('["quota", "event"]', '[]', 0)""")
+    session("COMMIT")
+
+
 @pytest.mark.skipif(not os.path.exists(GALERA), reason="Galera is not installed")
 def test_a_node_of_galera_catches_up():
     with galera_cluster() as (first, second):
@@ -158,3 +166,4 @@ def test_a_node_of_galera_catches_up():
         eventually(confirms_while_it_lags)
         check_that_a_rollback_is_certain(source, second)
         check_that_a_migration_ends_no_transaction(source)
+        check_that_no_name_is_shared(source)

@@ -163,8 +163,8 @@ def test_the_sessions_of_another_account_need_rights(shop):
 @only("postgresql")
 def test_the_trial_finds_a_right_that_no_list_has(shop):
     _, url = account(shop)
-    shop("REVOKE EXECUTE ON FUNCTION holdfast_lock_rows FROM PUBLIC")
-    assert "holdfast_lock_rows" in dangers(url)["locks"] and "danger" not in doctor(url)
+    shop("REVOKE EXECUTE ON FUNCTION holdfast_take_rows FROM PUBLIC")
+    assert "holdfast_take_rows" in dangers(url)["locks"] and "danger" not in doctor(url)
     shop("REVOKE EXECUTE ON FUNCTION holdfast_announce FROM PUBLIC")
     assert re.search("danger rights: .*holdfast_announce", doctor(url))
     protect(shop, lock=OWN_LOCK)

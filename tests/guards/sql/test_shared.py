@@ -9,7 +9,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, closing
+from contextlib import ExitStack, closing, contextmanager
 
 import pytest
 from database import Session, blocked
@@ -141,6 +141,96 @@ def test_a_writer_whose_snapshot_has_missed_a_reader_is_refused(
     new.rollback()
     open_snapshot(new, level)
     WRITERS[writer](new)
+
+
+@contextmanager
+def steady_readers(connect: Connect, *names: str) -> Iterator[None]:
+    """Each name has three readers whose transactions overlap."""
+
+    def keep_reading(session: Session, name: str) -> None:
+        while not stops.is_set():
+            read(session, name)
+            time.sleep(random.uniform(0.02, 0.06))
+            session("COMMIT")
+
+    stops = threading.Event()
+    use_once(connect(), *names)
+    readers = [ThreadPoolExecutor(1).submit(keep_reading, connect(), name) for name in names * 3]
+    try:
+        yield
+    finally:
+        stops.set()
+        for reader in readers:
+            reader.result(60)
+
+
+def commit_with_retries(session: Session, level: str, work: Callable[[Session], object]) -> None:
+    """Pauses before each attempt, so that the readers are under way again."""
+    for _ in range(60):
+        time.sleep(0.1)
+        session.begin(level)
+        try:
+            work(session)
+            session("COMMIT")
+            return
+        except Exception as error:
+            session.rollback()
+            assert re.search(RETRY, str(error))
+    pytest.fail("the writer has starved")
+
+
+def lock_both(session: Session) -> None:
+    lock(session, NAME)
+    lock(session, "other")
+
+
+@pytest.mark.parametrize("level", SNAPSHOT_LEVELS)
+@pytest.mark.parametrize("writer", [WRITERS["lock"], WRITERS["two names"], WRITERS["guard"], lock_both])
+def test_steady_readers_do_not_starve_a_writer(
+    connect: Connect, new: Session, writer: Callable[[Session], None], level: str
+) -> None:
+    with steady_readers(connect, NAME, "other"):
+        for _ in range(2):
+            commit_with_retries(new, level, writer)
+
+
+@only("postgresql")
+@pytest.mark.parametrize("wait_ms", [0, LONG_MS])
+def test_a_refused_writer_that_never_returns_fails_no_reader(old: Session, new: Session, wait_ms: int) -> None:
+    use_once(old, NAME)
+    open_snapshot(new)
+    use_once(old, NAME)
+    with refused("LK008"):
+        lock(new, NAME)
+    new.rollback()
+    read(old, NAME, wait_ms=wait_ms)
+    with refused(TIMEOUT):
+        hold(new, NAME, wait_ms=0)
+
+
+@pytest.mark.parametrize("is_new", [True, False])
+@pytest.mark.parametrize("shares", [True, False])
+def test_a_first_call_that_times_out_keeps_no_name(connect: Connect, new: Session, shares: bool, is_new: bool) -> None:
+    free, busy = sorted("ab", key=digest)
+    if not is_new:
+        use_once(new, free)
+    hold(connect(), busy)
+    waiter = connect()
+    waiter.begin("REPEATABLE READ")
+    with refused(TIMEOUT):
+        share(waiter, *[free] * shares, exclusive=[busy] if shares else [free, busy], wait_ms=0)
+    hold(new, free, wait_ms=0)
+
+
+@only("mysql")
+def test_a_first_reader_that_times_out_and_commits_leaves_no_gate(old: Session, new: Session) -> None:
+    hold(old, NAME)
+    new.begin()
+    new.deposit()
+    with refused(TIMEOUT):
+        share(new, NAME, wait_ms=0)
+    new("COMMIT")
+    assert (new.balance(), new.count("holdfast_done")) == (10, 0)
 
 
 def test_a_reader_that_rolled_back_or_had_another_name_refuses_no_writer(old: Session, new: Session) -> None:
@@ -370,6 +460,23 @@ def test_one_call_shares_thousands_of_names(old: Session, new: Session) -> None:
     new.begin()
     with refused(TIMEOUT):
         lock(new, names[-1], wait_ms=0)
+
+
+@only("postgresql")
+def test_a_call_reads_its_own_statement_only_once(new: Session) -> None:
+    """Once for each name would take minutes."""
+    names = "ARRAY(SELECT '{}' || generate_series(1, 2000))"
+    new.begin()
+    new("SET LOCAL statement_timeout = '60s'")
+    new(f"/* {' ' * 30_000_000} */ SELECT holdfast_lock_shared({names.format('a')}, {names.format('b')}, 0)")
+    assert new.count("holdfast_guards WHERE length(name) > 32") == 2000
+
+
+@only("postgresql")
+def test_many_calls_leave_room_in_the_table_of_locks(new: Session) -> None:
+    new.begin()
+    new("SELECT count(holdfast_lock_shared('{}', ARRAY['many:' || n], 0)) FROM generate_series(1, 3000) n")
+    assert new.count("pg_locks") < 3 * 3000  # an announcement takes three
 
 
 @only("postgresql")

@@ -35,11 +35,11 @@ def url(request, tmp_path, monkeypatch):
         yield started
 
 
-def drizzle(url, settings):
+def drizzle(url, settings, models=""):
     dialect = urlsplit(url).scheme
     core = dialect.replace("postgresql", "pg")
     Path("models.js").write_text(f"const core = require('drizzle-orm/{core}-core');"
-                                 f"exports.charge = core.{core}Table('charge', {{ id: core.text() }});")
+                                 f"exports.charge = core.{core}Table('charge', {{ id: core.text() }});{models}")
     Path("drizzle.config.ts").write_text(
         f"export default {{ dialect: '{dialect}', schema: 'models.js', "
         f"dbCredentials: {{ url: '{url}' }}, {settings} }}")
@@ -76,6 +76,14 @@ def test_a_push_keeps_the_tables_only_with_the_manuals_lines(push, url):
     with refused("LK014"):
         send(url, guards)
     assert "tables are missing" in run(*once, f"{url}?create=no", "job", "--", "true").stderr
+
+
+@pytest.mark.parametrize("url", ["postgresql"], indirect=True)
+def test_drizzle_keeps_the_sequence_with_the_manuals_model(url):
+    Path("node_modules").symlink_to(Path(os.environ["HF_NODE_TOOLS"], "node_modules"))
+    send(url, schema("postgresql"))
+    drizzle(url, "tablesFilter: ['!holdfast_*']", "exports.turn = core." + re.search("`(pgSequence.*?)`", MANUAL)[1])
+    send(url, "SELECT FROM charge; BEGIN; SELECT holdfast_lock_shared('{}', '{event}', 0); COMMIT")
 
 
 def write_migration(url, file):

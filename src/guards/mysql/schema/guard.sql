@@ -46,13 +46,8 @@ BEGIN
         SET next_stamp = 2;
     ELSEIF LEFT(bytes, 1) = _binary'=' THEN
         SET next_stamp = 2, @holdfast_snapshot = 'waived';
-    ELSEIF FALSE /*!80000 OR TRUE */ THEN
-        CALL holdfast_probe(LENGTH(bytes) > 87);
     ELSE
-        SET @holdfast_snapshot = IF(TRUE /*M! AND @@in_transaction */, 'possible', 'none');
-        IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
-            CALL holdfast_need_transaction();
-        END IF;
+        CALL holdfast_probe(LENGTH(bytes) > 87);
     END IF;
     guarding: LOOP
         BEGIN

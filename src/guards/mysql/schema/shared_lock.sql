@@ -160,7 +160,7 @@ END
 CREATE PROCEDURE IF NOT EXISTS holdfast_begin_shared(tag VARBINARY(255), digests LONGBLOB, shared LONGBLOB, stamps LONGBLOB, wait_ms BIGINT, permits INT)
 BEGIN
     DECLARE next_shared INT DEFAULT 1;
-    DECLARE failure BIGINT;
+    DECLARE failure, can_undo BIGINT;
 
     IF ((tag = '-' OR LENGTH(tag) = 32 AND UNHEX(tag) IS NOT NULL) AND (digests = '-' OR LENGTH(digests) MOD 33 = 32)
         AND LENGTH(shared) MOD 33 = 32 AND wait_ms >= 0) IS NOT TRUE THEN
@@ -171,18 +171,12 @@ BEGIN
     BEGIN
         DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN
             GET DIAGNOSTICS CONDITION 1 failure = MYSQL_ERRNO;
-            CALL holdfast_explain_lock(failure);
+            CALL holdfast_explain_lock(failure, can_undo);
             RESIGNAL;
         END;
         CALL holdfast_take_slot();
-        IF FALSE /*!80000 OR TRUE */ THEN
-            CALL holdfast_probe(TRUE);
-        ELSE
-            SET @holdfast_snapshot = IF(TRUE /*M! AND @@in_transaction */, 'possible', 'none');
-            IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
-                CALL holdfast_need_transaction();
-            END IF;
-        END IF;
+        CALL holdfast_probe(TRUE);
+        CALL holdfast_begin_set(can_undo); -- a gate must not commit without its name's bit
         SET @holdfast_session_wait = @@innodb_lock_wait_timeout;
         -- All rows are locked before the checks of the snapshot, which on MySQL may open one.
         CALL holdfast_take_rows(NULLIF(digests, '-'), shared, CONCAT_WS(_binary',', stamps, @holdfast_passed, @holdfast_works),

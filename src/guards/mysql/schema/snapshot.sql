@@ -9,14 +9,20 @@ BEGIN
     SELECT variable_value INTO rollbacks FROM performance_schema.session_status WHERE variable_name = 'Handler_savepoint_rollback';
 END
 ----
--- On MySQL, call it before a lock uses any table. It sets @holdfast_snapshot to 'none' if the transaction has none for certain,
--- to 'unknown' if a rollback to holdfast_probe may close a snapshot that this call opens, or else to 'possible'. If it
--- `must_decide`, it takes longer, and never says 'unknown'.
+-- Call it before a lock uses any table. It refuses autocommit, and sets @holdfast_snapshot to 'none' if the transaction has
+-- none for certain, to 'unknown' if a rollback to holdfast_probe may close a snapshot that this call opens, or else to
+-- 'possible'. Only MySQL says 'unknown'. If it `must_decide`, it takes longer instead.
 CREATE PROCEDURE IF NOT EXISTS holdfast_probe(must_decide BOOLEAN)
 probing: BEGIN
     DECLARE EXIT HANDLER FOR 1305 CALL holdfast_need_transaction();
 
-    IF NOT @@autocommit THEN
+    IF TRUE /*!80000 AND FALSE */ THEN
+        SET @holdfast_snapshot = IF(TRUE /*M! AND @@in_transaction */, 'possible', 'none');
+        IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
+            CALL holdfast_need_transaction();
+        END IF;
+        LEAVE probing;
+    ELSEIF NOT @@autocommit THEN
         BEGIN
             DECLARE EXIT HANDLER FOR 1227, 1766 BEGIN END; -- the assignment changes nothing, but fails after BEGIN or the use of a table
             SET /*!80000 session_track_gtids = @@session_track_gtids, */ @holdfast_snapshot = 'none';

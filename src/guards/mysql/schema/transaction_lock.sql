@@ -127,9 +127,24 @@ waiting: BEGIN
     UNTIL wait_ms <= 0 OR misses = 100 END REPEAT; -- the inserter may be waiting for this very transaction
 END
 ----
--- Repairs the session after an error of holdfast_begin_work, and raises a clearer one if there is any.
-CREATE PROCEDURE IF NOT EXISTS holdfast_explain_lock(failure INT)
+-- Lets a call for several names undo its work after a timeout. That frees the names if the transaction has done nothing else.
+CREATE PROCEDURE IF NOT EXISTS holdfast_begin_set(OUT can_undo BOOLEAN)
 BEGIN
+    DECLARE EXIT HANDLER FOR 1178 BEGIN END; -- MariaDB refuses savepoints after a read of an Aria table
+
+    SAVEPOINT holdfast_set;
+    SET can_undo = TRUE;
+END
+----
+-- Repairs the session after an error of holdfast_begin_work, and raises a clearer one if there is any.
+CREATE PROCEDURE IF NOT EXISTS holdfast_explain_lock(failure INT, can_undo BOOLEAN)
+BEGIN
+    IF failure = 1205 AND can_undo THEN
+        BEGIN
+            DECLARE EXIT HANDLER FOR 1305 BEGIN END; -- the timeout has rolled the transaction back
+            ROLLBACK TO holdfast_set;
+        END;
+    END IF;
     CALL holdfast_end_work('-', 0);
     IF failure = 1020 THEN
         CALL holdfast_refuse_snapshot();
@@ -157,11 +172,11 @@ BEGIN
     DECLARE signature BIGINT DEFAULT (CONNECTION_ID() ^ CRC32(CONCAT(@@hostname, @@port))) & 4294967295;
     DECLARE next_digest INT DEFAULT 1;
     DECLARE left_ms BIGINT DEFAULT wait_ms;
-    DECLARE step, written, failure BIGINT;
+    DECLARE step, written, failure, can_undo BIGINT;
     DECLARE digest VARBINARY(32);
     DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN
         GET DIAGNOSTICS CONDITION 1 failure = MYSQL_ERRNO;
-        CALL holdfast_explain_lock(failure);
+        CALL holdfast_explain_lock(failure, can_undo);
         RESIGNAL;
     END;
 
@@ -172,12 +187,12 @@ BEGIN
     END IF;
     IF permits & 4 THEN
         SET permits = permits - 4, stamps = CONCAT_WS(_binary',', stamps, digests);
-    ELSEIF FALSE /*!80000 OR TRUE */ THEN
-        CALL holdfast_probe(LENGTH(digests) > 32);
+    ELSEIF LENGTH(digests) = 32 THEN
+        CALL holdfast_probe(FALSE);
     ELSE
-        SET @holdfast_snapshot = IF(TRUE /*M! AND @@in_transaction */, 'possible', 'none');
-        IF @@autocommit /*M! AND NOT @@in_transaction */ THEN
-            CALL holdfast_need_transaction();
+        CALL holdfast_probe(TRUE);
+        IF @holdfast_snapshot = 'none' /*M! OR TRUE */ THEN -- otherwise MySQL would turn the lock of a new row into one of its gap
+            CALL holdfast_begin_set(can_undo);
         END IF;
     END IF;
     IF @holdfast_passed IS NOT NULL OR @holdfast_works IS NOT NULL THEN

@@ -9,9 +9,13 @@ SELECT ARRAY(SELECT unnest('{holdfast_done,holdfast_guards}'::name[]) AS name
         FROM pg_proc WHERE proname = 'holdfast_schema_digest' AND pronamespace = here)
 INTO missing, was_installed, is_afresh, receipt;
 
--- Nothing is to do if this revision or a later one was installed, and is unchanged.
+-- Nothing is to do if this revision or a later one was installed, and is unchanged. Drizzle drops sequences that it does not
+-- know. Only shared names need holdfast_turn, so its loss must not fail the installation of an account that cannot mend it.
 IF missing = '{}' AND NOT is_afresh AND receipt IS NOT NULL THEN
-    IF receipt[2] = holdfast_schema_digest(here) AND receipt[1]::int >= revision THEN
+    IF receipt[2] = holdfast_schema_digest(here) AND receipt[1]::int >= revision AND (
+        SELECT bool_or(relname = 'holdfast_turn' OR NOT pg_has_role(relowner, 'USAGE'))
+        FROM pg_class WHERE relname IN ('holdfast_turn', 'holdfast_guards') AND relnamespace = here
+    ) THEN
         RETURN;
     END IF;
 END IF;

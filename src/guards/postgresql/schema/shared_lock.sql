@@ -9,6 +9,8 @@ $$;
 -- Fails if the snapshot has missed a reader. Its caller has the name's row, at a level above READ COMMITTED. ON CONFLICT
 -- fails for a row that the snapshot does not show. At SERIALIZABLE, a read of the marker would make other names conflict.
 CREATE OR REPLACE FUNCTION holdfast_check_readers(digest text) RETURNS void LANGUAGE plpgsql SET enable_seqscan = off AS $$
+DECLARE
+    has_marker boolean;
 BEGIN
     IF current_setting('transaction_isolation') <> 'serializable' THEN
         IF NOT EXISTS (SELECT FROM holdfast_guards WHERE name = digest || ':') THEN
@@ -17,13 +19,19 @@ BEGIN
     END IF;
     BEGIN
         INSERT INTO holdfast_guards VALUES (digest || ':', '', now()) ON CONFLICT DO NOTHING;
-        IF NOT FOUND THEN
+        has_marker := NOT FOUND;
+        IF has_marker THEN
             INSERT INTO holdfast_guards SELECT digest || ':' || slot, '', now() FROM generate_series(0, holdfast_slots() - 1) slot
             ON CONFLICT DO NOTHING;
         END IF;
         RAISE raise_exception;
     EXCEPTION WHEN raise_exception THEN
-        RETURN;
+        IF has_marker THEN
+            PERFORM holdfast_use_turn(digest);
+        END IF;
+    WHEN serialization_failure THEN
+        PERFORM holdfast_reserve_turn(digest);
+        RAISE;
     END;
 END $$;
 
@@ -84,26 +92,26 @@ EXCEPTION WHEN raise_exception THEN
 END $$;
 
 -- Writes a trace, unless another open transaction has the slot.
-CREATE OR REPLACE FUNCTION holdfast_try_slot(digest text, slot int) RETURNS boolean LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION holdfast_try_slot(digest text, slot int, alone timestamptz) RETURNS boolean LANGUAGE plpgsql AS $$
 BEGIN
-    INSERT INTO holdfast_guards SELECT digest || ':' || slot, '', clock_timestamp(), holdfast_alone_at()
+    INSERT INTO holdfast_guards SELECT digest || ':' || slot, '', clock_timestamp(), alone
     WHERE pg_try_advisory_xact_lock(hashtext('holdfast_slot'), slot)
     ON CONFLICT (name) DO UPDATE SET used_at = excluded.used_at, alone_at = excluded.alone_at;
     RETURN FOUND;
 END $$;
 
 -- Writes a trace into a slot that no other open transaction uses, and that the snapshot shows as it is.
-CREATE OR REPLACE FUNCTION holdfast_leave_trace(digest text) RETURNS void LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION holdfast_leave_trace(digest text, alone timestamptz) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
     slots int := holdfast_slots();
 BEGIN
     FOR step IN 0 .. slots - 1 LOOP
         IF current_setting('transaction_isolation') = 'read committed' THEN -- a handler would cost a subtransaction
-            CONTINUE WHEN NOT holdfast_try_slot(digest, (pg_backend_pid() + step) % slots);
+            CONTINUE WHEN NOT holdfast_try_slot(digest, (pg_backend_pid() + step) % slots, alone);
             RETURN;
         END IF;
         BEGIN
-            CONTINUE WHEN NOT holdfast_try_slot(digest, (pg_backend_pid() + step) % slots);
+            CONTINUE WHEN NOT holdfast_try_slot(digest, (pg_backend_pid() + step) % slots, alone);
             RETURN;
         EXCEPTION WHEN serialization_failure THEN
             NULL;
@@ -112,14 +120,20 @@ BEGIN
     RAISE serialization_failure;
 END $$;
 
--- Takes one name shared. The advisory lock's queue makes new readers wait behind a writer. Unless the reader `announces`
--- itself in that way, it has only the row.
-CREATE OR REPLACE FUNCTION holdfast_share(digest text, wait_ms bigint, announces boolean) RETURNS void LANGUAGE plpgsql SET lock_timeout = 0 AS $$
+-- Takes one name shared. The advisory lock's queue makes new readers wait behind a writer. The setting holdfast.shared counts
+-- the names, as holdfast_announce does. Once the server has no room for their advisory locks, a reader has only the row.
+CREATE OR REPLACE FUNCTION holdfast_share(digest text, wait_ms bigint, alone timestamptz) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
-    began    timestamptz := clock_timestamp();
-    name_key bigint := hashtextextended(digest COLLATE "C", 'holdfast_guards'::regclass::oid::bigint);
-    done     text := holdfast_limit_wait(wait_ms);
+    began     timestamptz := clock_timestamp();
+    name_key  bigint := hashtextextended(digest COLLATE "C", 'holdfast_guards'::regclass::oid::bigint);
+    earlier   int := coalesce(nullif(current_setting('holdfast.shared', true), '')::int, 0);
+    announces boolean := earlier >= 0;
+    done      text := holdfast_limit_wait(wait_ms);
 BEGIN
+    IF earlier >= 16 AND earlier & (earlier - 1) = 0 THEN
+        announces := holdfast_has_room();
+    END IF;
+    done := set_config('holdfast.shared', CASE WHEN announces THEN earlier + 1 ELSE -1 END::text, true);
     IF announces THEN
         IF NOT pg_try_advisory_xact_lock_shared(name_key) THEN
             done := holdfast_await_name(name_key, 'hs1-' || digest || '-0000000000000000000-shared');
@@ -128,57 +142,44 @@ BEGIN
     END IF;
     done := holdfast_limit_wait(greatest(wait_ms - holdfast_ms_since(began), 1000)); -- a row may be being pruned
     done := holdfast_share_row(digest, NOT announces OR holdfast_has_unannounced());
-    done := holdfast_leave_trace(digest);
+    done := holdfast_leave_trace(digest, alone);
 END $$;
 
--- Takes both lists of digests in their common order. A digest that is in both is exclusive.
-CREATE OR REPLACE FUNCTION holdfast_share_rows(digests text[], shared text[], wait_ms bigint) RETURNS void LANGUAGE plpgsql AS $$
+-- Takes both lists of digests. If the reader is `polite`, and a writer has the turn for a shared name, it frees them again, and
+-- returns false. It looks for the turn last, because the writer for which it has waited may just have reserved it.
+CREATE OR REPLACE FUNCTION holdfast_share_rows(digests text[], shared text[], wait_ms bigint, polite boolean) RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
-    began     timestamptz := clock_timestamp();
-    done      text := holdfast_keep_alive();
-    readings  int := 0;
-    announces boolean := true;
-    item      record;
+    done text;
 BEGIN
-    SET CONSTRAINTS holdfast_at_commit DEFERRED;
-    IF digests = '{}' AND cardinality(shared) = 1 THEN
-        done := holdfast_share(shared[1], wait_ms, true);
-        RETURN;
+    done := holdfast_take_rows(digests || shared, wait_ms);
+    IF polite AND holdfast_is_reserved(shared) THEN
+        RAISE object_in_use;
     END IF;
-    FOR item IN SELECT digest COLLATE "C", bool_or(place <= cardinality(digests)) AS is_exclusive
-        FROM unnest(digests || shared) WITH ORDINALITY AS items (digest, place) GROUP BY 1 ORDER BY 1
-    LOOP
-        IF item.is_exclusive THEN
-            done := holdfast_lock_rows(ARRAY[item.digest], wait_ms - holdfast_ms_since(began));
-            CONTINUE;
-        END IF;
-        IF announces AND readings >= 16 AND readings & (readings - 1) = 0 THEN -- as in holdfast_announce
-            announces := holdfast_has_room();
-        END IF;
-        readings := readings + 1;
-        done := holdfast_share(item.digest, wait_ms - holdfast_ms_since(began), announces);
-    END LOOP;
+    RETURN true;
+EXCEPTION WHEN object_in_use THEN
+    RETURN false;
+WHEN serialization_failure THEN
+    PERFORM holdfast_refuse('LK008', 'the snapshot of this transaction has missed a holder of the lock; retry the whole transaction');
 END $$;
 
 -- holdfast_begin_work with a second list, of the shared names. '-' stands for no tag, and for an empty first list.
 CREATE OR REPLACE FUNCTION holdfast_begin_shared(tag text, digests text, shared text, wait_ms bigint) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
-    list text := concat_ws(',', nullif(digests, '-'), shared);
-    done text;
+    began    timestamptz := clock_timestamp();
+    list     text := concat_ws(',', nullif(digests, '-'), shared);
+    to_write text[] := string_to_array(replace(digests, '-', ''), ',');
+    to_read  text[] := string_to_array(shared, ',');
+    polite   boolean := true;
+    done     text;
 BEGIN
     IF (wait_ms >= 0 AND digests <> '' AND shared <> '' AND list COLLATE "C" !~ '[^0-9a-f,]'
-        AND octet_length(list) = 33 * cardinality(string_to_array(list, ',')) - 1) IS NOT TRUE THEN
+        AND octet_length(list) = 33 * cardinality(to_write || to_read) - 1) IS NOT TRUE THEN
         PERFORM holdfast_refuse('LK003', 'pass names or their digests, and a wait_ms of 0 or more');
     END IF;
-    IF current_setting('transaction_isolation') = 'read committed' THEN
-        done := holdfast_share_rows(string_to_array(replace(digests, '-', ''), ','), string_to_array(shared, ','), wait_ms);
-    ELSE
-        BEGIN
-            done := holdfast_share_rows(string_to_array(replace(digests, '-', ''), ','), string_to_array(shared, ','), wait_ms);
-        EXCEPTION WHEN serialization_failure THEN
-            PERFORM holdfast_refuse('LK008', 'the snapshot of this transaction has missed a holder of the lock; retry the whole transaction');
-        END;
-    END IF;
+    to_read := ARRAY(SELECT unnest(to_read) || ':' EXCEPT SELECT unnest(to_write) || ':'); -- a name in both lists is exclusive
+    WHILE NOT holdfast_share_rows(to_write, to_read, wait_ms - holdfast_ms_since(began), polite) LOOP
+        polite := holdfast_give_way(to_read, greatest(wait_ms, 100) - holdfast_ms_since(began));
+    END LOOP;
     IF tag <> '-' THEN
         done := set_config('holdfast.works', concat(current_setting('holdfast.works', true), '[', tag, ']'), true);
     END IF;

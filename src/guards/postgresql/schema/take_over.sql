@@ -83,21 +83,11 @@ EXCEPTION WHEN insufficient_privilege THEN
 END $$;
 
 -- Takes an advisory lock, and returns false if the time is up first.
-CREATE OR REPLACE FUNCTION holdfast_lock_until(key bigint, deadline timestamptz) RETURNS boolean
+CREATE OR REPLACE FUNCTION holdfast_take_until(key bigint, shares boolean, deadline timestamptz) RETURNS boolean
 LANGUAGE plpgsql SET lock_timeout = 0 AS $$
 BEGIN
     PERFORM holdfast_limit_wait(1 - holdfast_ms_since(deadline));
-    PERFORM pg_advisory_xact_lock(key);
-    RETURN true;
-EXCEPTION WHEN lock_not_available THEN
-    RETURN false;
-END $$;
-
-CREATE OR REPLACE FUNCTION holdfast_share_until(key bigint, deadline timestamptz) RETURNS boolean
-LANGUAGE plpgsql SET lock_timeout = 0 AS $$
-BEGIN
-    PERFORM holdfast_limit_wait(1 - holdfast_ms_since(deadline));
-    PERFORM pg_advisory_xact_lock_shared(key);
+    PERFORM CASE WHEN shares THEN pg_advisory_xact_lock_shared(key) ELSE pg_advisory_xact_lock(key) END;
     RETURN true;
 EXCEPTION WHEN lock_not_available THEN
     RETURN false;
@@ -122,11 +112,8 @@ BEGIN
     IF substr(mine, 38, 19)::numeric = 0 THEN
         IF holdfast_has_row(substr(mine, 5, 32)) THEN -- whoever has the advisory lock is waiting for this transaction
             RETURN;
-        ELSIF holdfast_silence() = 0 AND shares THEN
-            PERFORM pg_advisory_xact_lock_shared(name_key);
-            RETURN;
         ELSIF holdfast_silence() = 0 THEN
-            PERFORM pg_advisory_xact_lock(name_key);
+            PERFORM CASE WHEN shares THEN pg_advisory_xact_lock_shared(name_key) ELSE pg_advisory_xact_lock(name_key) END;
             RETURN;
         END IF;
         pause := greatest(pause, silence * interval '1 s' / 3);
@@ -145,7 +132,7 @@ BEGIN
             END IF;
         END IF;
         due := least(deadline, due, clock_timestamp() + pause);
-        IF (CASE WHEN shares THEN holdfast_share_until(name_key, due) ELSE holdfast_lock_until(name_key, due) END) THEN
+        IF holdfast_take_until(name_key, shares, due) THEN
             RETURN;
         ELSIF clock_timestamp() >= deadline THEN
             RAISE lock_not_available USING MESSAGE = 'lock timeout; take-over is on, but ' ||
@@ -253,6 +240,6 @@ BEGIN
 END $$;
 
 -- An account that was granted the older routines one by one must not need these. They run with their caller's rights.
-GRANT EXECUTE ON FUNCTION holdfast_silence, holdfast_fence_base, holdfast_earlier_holder, holdfast_end_if_silent, holdfast_lock_until,
+GRANT EXECUTE ON FUNCTION holdfast_silence, holdfast_fence_base, holdfast_earlier_holder, holdfast_end_if_silent, holdfast_take_until,
     holdfast_await_name, holdfast_has_room, holdfast_announce, holdfast_pass_unannounced, holdfast_probes, holdfast_keep_alive,
-    holdfast_share_until, holdfast_unannounced_key, holdfast_go_unannounced, holdfast_pass_unwatched TO PUBLIC;
+    holdfast_unannounced_key, holdfast_go_unannounced, holdfast_pass_unwatched TO PUBLIC;

@@ -12,8 +12,8 @@ BEGIN
 END $$;
 
 -- Locks the rows in the order of a guarded transaction. The server grants the advisory lock of an announcement in the
--- order of arrival. A wait for the row alone would begin anew after each holder.
-CREATE OR REPLACE FUNCTION holdfast_lock_rows(digests text[], wait_ms bigint) RETURNS void LANGUAGE plpgsql SET lock_timeout = 0 AS $$
+-- order of arrival. A wait for the row alone would begin anew after each holder. A digest that ends with ':' is shared.
+CREATE OR REPLACE FUNCTION holdfast_take_rows(digests text[], wait_ms bigint) RETURNS void LANGUAGE plpgsql SET lock_timeout = 0 AS $$
 DECLARE
     began        timestamptz := clock_timestamp();
     alone        timestamptz := holdfast_alone_at();
@@ -27,6 +27,10 @@ BEGIN
         digests := ARRAY(SELECT DISTINCT d COLLATE "C" FROM unnest(digests) d ORDER BY 1);
     END IF;
     FOREACH digest IN ARRAY digests LOOP
+        IF octet_length(digest) > 32 THEN
+            wait := holdfast_share(left(digest, 32), wait_ms - holdfast_ms_since(began), alone);
+            CONTINUE;
+        END IF;
         wait := holdfast_limit_wait(wait_ms - holdfast_ms_since(began));
         is_announced := holdfast_announce('hs1-' || digest || '-0000000000000000000');
         -- Even a free name may wait for the table to grow, or while its row is being pruned.
@@ -42,6 +46,7 @@ BEGIN
         END IF;
     END LOOP;
 END $$;
+GRANT EXECUTE ON FUNCTION holdfast_take_rows TO PUBLIC;
 
 -- Locks one name until the transaction ends. Clients pass '#holdfast-digests:' and a list, which no encoding can change.
 CREATE OR REPLACE FUNCTION holdfast_lock(name text, wait_ms bigint) RETURNS void LANGUAGE plpgsql AS $$
@@ -58,10 +63,10 @@ BEGIN
     ELSIF (wait_ms >= 0 AND octet_length(list) = 33 * cardinality(digests) - 1 AND list COLLATE "C" !~ '[^0-9a-f,]') IS NOT TRUE THEN
         PERFORM holdfast_refuse('LK003', 'pass names or their digests, and a wait_ms of 0 or more');
     ELSIF current_setting('transaction_isolation') = 'read committed' THEN -- a handler would cost a subtransaction
-        done := holdfast_lock_rows(digests, wait_ms);
+        done := holdfast_take_rows(digests, wait_ms);
     ELSE
         BEGIN
-            done := holdfast_lock_rows(digests, wait_ms);
+            done := holdfast_take_rows(digests, wait_ms);
         EXCEPTION WHEN serialization_failure THEN
             PERFORM holdfast_refuse('LK008', 'the snapshot of this transaction has missed a holder of the lock; retry the whole transaction');
         END;
