@@ -58,6 +58,11 @@ def hold(bank, name, sql=DEBIT):
         rival.run(sql)
 
 
+def share(bank, name):
+    with bank.rival() as rival, rival.begun(), holdfast.lock_in(rival.db, shared=[name]):
+        rival.run(DEBIT)
+
+
 def before_each_lock(db, steps):
     """Take one of the steps between a reload and its lock."""
 
@@ -85,6 +90,27 @@ def test_the_objects_are_current_and_only_a_second_rival_leaves_a_snapshot(bank,
         wallet.balance -= 5
     assert bank.outside("SELECT balance FROM shop_wallet WHERE id = 1") == 65 - 30 * rivals
     assert db.scalar(text("SELECT @holdfast_passed")) is None
+
+
+@only("pymysql-plain")
+@each_block
+def test_the_objects_show_a_reader_that_has_followed_the_reload(bank, db, name, block):
+    share(bank, name)  # only a name's first reader changes its row
+    wallet = db.get(Wallet, 1)
+    db.commit()
+    before_each_lock(db, [lambda: share(bank, name)])
+    with BLOCKS[block](db, name):
+        assert wallet.balance == 40
+
+
+@only("pymysql-plain")
+def test_a_readers_objects_show_a_writer_that_has_followed_the_reload(bank, db, name):
+    share(bank, name)
+    wallet = db.get(Wallet, 1)
+    db.commit()
+    before_each_lock(db, [lambda: hold(bank, name)])
+    holdfast.lock_in(db, shared=[name])
+    assert wallet.balance == 40
 
 
 @only("pymysql-plain")

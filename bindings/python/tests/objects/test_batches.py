@@ -87,6 +87,25 @@ def test_any_holder_whose_commit_the_reload_has_missed_causes_another(bank, db, 
 
 
 @on_postgresql
+@pytest.mark.parametrize("shares", ["the rival", "the caller"])
+def test_a_shared_name_causes_another_reload(bank, db, name, shares):
+    def lock(connection, is_shared):
+        holdfast.lock_in(connection, *[name] * (not is_shared), shared=[name] * is_shared)
+
+    wallets = db.scalars(ALL).all()
+    with bank.rival() as rival:
+        for balance in 70, 40:  # only a name's first reader changes its row
+            holdfast.lock_in(db, name + ":first")
+            db.commit()
+            lock(rival.db, shares == "the rival")
+            rival.run(DEBIT.replace("70", str(balance)))
+            rival.db.commit()
+            lock(db, shares == "the caller")
+            assert wallets[0].balance == balance
+            db.commit()
+
+
+@on_postgresql
 @pytest.mark.parametrize("how", ["added", "merged", "named"])
 def test_an_object_that_the_last_reload_has_not_covered_is_reloaded(bank, db, name, how):
     wallets = db.scalars(ALL).all()

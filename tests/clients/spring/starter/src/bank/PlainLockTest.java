@@ -19,6 +19,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import holdfast.Grant;
 import holdfast.HoldfastException;
+import holdfast.Jdbc;
 import holdfast.Option;
 import holdfast.Store;
 import holdfast.ThreadLock;
@@ -191,6 +192,34 @@ class PlainLockTest extends Habits {
             else assertThrows(RuntimeException.class, () -> teller.atRepeatableRead(request));
         }
         assertEquals(10, balance());
+    }
+
+    /** A store's lock does not keep readers out, and only a name's first reader changes its row. */
+    @ParameterizedTest
+    @CsvSource({"true,true", "true,false", "false,true", "false,false"})
+    void aReadersCommitIsNotOverwritten(boolean readsCommitted, boolean isFirstReader) throws Exception {
+        if (!isFirstReader) setAsReader(0);
+        Callable<Integer> request = () -> underLock(() -> {
+            int read = balance();
+            setAsReader(10);
+            return jdbc.update("UPDATE account SET balance = ? WHERE id = ?", read + 1, id);
+        });
+        if (readsCommitted) assertCode("HF_RETRY", () -> teller.atReadCommitted(request));
+        else assertThrows(RuntimeException.class, () -> teller.atRepeatableRead(request));
+        teller.atReadCommitted(() -> underLock(this::add));
+        assertEquals(11, balance());
+    }
+
+    private void setAsReader(int balance) throws Exception {
+        try (Connection reader = jdbc.getDataSource().getConnection();
+                PreparedStatement update = reader.prepareStatement("UPDATE account SET balance = ? WHERE id = ?")) {
+            reader.setAutoCommit(false);
+            Jdbc.lockIn(reader, List.of(), Option.shared(id));
+            update.setInt(1, balance);
+            update.setString(2, id);
+            update.execute();
+            reader.commit();
+        }
     }
 
     @Test

@@ -9,6 +9,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import holdfast.HoldfastException;
 import holdfast.Option;
+import holdfast.spring.TransactionLocker;
 import jakarta.persistence.Entity;
 import jakarta.persistence.Id;
 import jakarta.persistence.LockModeType;
@@ -300,6 +301,51 @@ class SnapshotsTest extends Scenes {
             under(form, () -> buyer.amount += 10);
         }));
         assertEquals(1, ledger.amount("buyer", id));
+    }
+
+    /** Another thread shares the transaction lock, and changes the buyer. */
+    private void letReaderCommit() {
+        Runnable work = () -> {
+            share();
+            ledger.jdbc.update("UPDATE buyer SET amount = amount + 1 WHERE id = ?", id);
+        };
+        CompletableFuture.runAsync(() -> ledger.inTransaction(work))
+                .orTimeout(60, TimeUnit.SECONDS)
+                .join();
+    }
+
+    private void share() {
+        bean(TransactionLocker.class).lockIn(List.of(), Option.shared("account:" + id), FOR_DEPOSITS);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"TRANSACTION_LOCK", "joined lockIn", "guard"})
+    void anEntityShowsAReaderThatHasFollowedTheReload(String form) {
+        letReaderCommit(); // only a name's first reader changes its row
+        ledger.inView(() -> {
+            Buyer buyer = newBuyer();
+            afterLoad = () -> {
+                stopRival();
+                letReaderCommit();
+            };
+            under(form, () -> assertEquals(1, buyer.amount));
+        });
+    }
+
+    @Test
+    void aReadersEntityShowsAWriterThatHasFollowedTheReload() {
+        letReaderCommit();
+        ledger.inView(() -> {
+            Buyer buyer = newBuyer();
+            afterLoad = () -> {
+                stopRival();
+                letHolderCommit();
+            };
+            ledger.inTransaction(() -> {
+                share();
+                assertEquals(1, buyer.amount);
+            });
+        });
     }
 
     @Test
