@@ -79,14 +79,15 @@ static void a_late_reply_is_discarded(void **state)
     (void)state;
     fixture_open_proxy(&f, p);
     rule = proxy_add(p, &(proxy_rule){.way = PROXY_DOWN, .what = PROXY_HOLD});
-    for (int i = 0; i < 3; i++) {
+    for (int sent = 0, tries = 0; sent < 3; tries++) { /* on a busy machine, a command may time out unsent */
+        assert_true(tries < 300);
         assert_false(fixture_echo(&f, 20));
         assert_int_equal(f.err.status, HF_EUNREACHABLE);
         echo_prepare(&e, 20);
         hf__multiplexer_submit(f.mux, &e.command, false);
         echo_await(&e);
         assert_false(e.answered || e.wrong);
-        assert_true(e.command.maybe_sent);
+        sent += e.command.maybe_sent;
         free(e.text);
     }
     proxy_remove(p, rule);
