@@ -7,7 +7,7 @@ target_sources(holdfast_objects PRIVATE session/claim.c session/deletes.c sessio
                                         session/watches.c)
 target_sources(holdfast_objects PRIVATE locks/attempt.c locks/once.c locks/release.c locks/renew.c locks/stay.c
                                         locks/token.c)
-target_sources(holdfast_objects PRIVATE admin/break.c admin/check.c admin/list.c admin/scan.c)
+target_sources(holdfast_objects PRIVATE admin/break.c admin/check.c admin/list.c admin/scan.c admin/version.c)
 target_sources(holdfast_objects PRIVATE etcd.c)
 
 target_link_libraries(holdfast_objects PUBLIC PkgConfig::NGHTTP2)

@@ -1,9 +1,10 @@
-# Tests that are specific to etcd. All but the unit test start their own server or cluster.
+# Tests that are specific to etcd. All but the unit tests start their own server or cluster.
 hf_test_program(test_conformance-etcd SOURCES contract.c INTERNAL LIBS test_conformance)
 add_dependencies(tests-conformance test_conformance-etcd)
 hf_conformance_test(etcd with_store etcd $<TARGET_FILE:test_conformance-etcd> @URL@?session=120s TIMEOUT 400)
 
 hf_test(NAME unit-etcd-cursor SOURCES cursor.c INTERNAL)
+hf_test(NAME unit-etcd-version SOURCES version.c INTERNAL ARGS ${PROJECT_SOURCE_DIR}/docs/stores/etcd.md)
 
 add_library(test_etcd_fixture OBJECT fixture.c)
 target_include_directories(test_etcd_fixture PRIVATE ${PROJECT_SOURCE_DIR}/src)

@@ -8,6 +8,7 @@
 #include "base/time/clock.h"
 #include "stores/etcd/admin/admin.h"
 #include "stores/etcd/admin/scan.h"
+#include "stores/etcd/admin/version.h"
 #include "stores/etcd/net/http.h"
 #include "stores/etcd/session/session.h"
 #include "stores/shared/findings.h"
@@ -80,31 +81,12 @@ static void check_session(check *c)
                    c->config->login.user != NULL ? " and the password" : "");
 }
 
-/* `fixes` has the first patch release of 3.4, 3.5 and 3.6 without a defect. */
-static bool predates(const char *version, const unsigned fixes[3])
-{
-    unsigned minor, patch;
-
-    return sscanf(version, "3.%4u.%4u", &minor, &patch) == 2 && (minor < 4 || (minor <= 6 && patch < fixes[minor - 4]));
-}
-
 static void report_version(check *c, const char *host, hf__bytes status)
 {
     char version[24];
 
     hf__bytes_copy(version, sizeof version, hf__pb_bytes(status, STATUS_VERSION));
-    if (c->voters != 1 && predates(version, (const unsigned[]){31, 13, 0}))
-        hf__report(&c->findings, HF_DANGER, "version",
-                   "%s runs etcd %s: after its disk or process stalls, a former leader revokes live leases, which "
-                   "admits a second holder; upgrade to 3.4.31, 3.5.13 or later, and check fences",
-                   host, version);
-    else if (c->voters != 1 && predates(version, (const unsigned[]){42, 28, 9}))
-        hf__report(&c->findings, HF_NOTABLE, "version",
-                   "%s runs etcd %s: a member that was paused may answer a read with old data; upgrade to 3.4.42, "
-                   "3.5.28, 3.6.9 or later",
-                   host, version);
-    else
-        hf__report(&c->findings, HF_FINE, "version", "%s runs etcd %s", host, version);
+    hf__etcd_report_version(&c->findings, host, version, c->voters != 1);
 }
 
 static void report_space(check *c, const char *host, int64_t size, int64_t reported)
