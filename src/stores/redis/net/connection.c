@@ -209,6 +209,19 @@ static int read_handshake(candidate *self, const hf__redis_config *config, hf_er
     return 1;
 }
 
+/* A port for TLS closes the connection without a word, and so does a proxy that does not know one of the commands. */
+static int closed_unanswered(const hf__stream *stream, const hf__redis_config *config, hf_error *err)
+{
+    const char *tls_hint = config->path != nullptr ? ""
+                           : config->is_sentinel   ? "; if the port uses TLS, write rediss-sentinel://"
+                                                   : "; if the port uses TLS, write rediss://";
+
+    return hf__fail(err, HF_EUNREACHABLE,
+                    "%s %s closed the connection during the handshake; if it is a proxy such as Twemproxy, connect to "
+                    "the server itself%s",
+                    stream->kind, stream->address, tls_hint);
+}
+
 static int exchange_handshake(candidate *self, const hf__redis_config *config, hf_error *err)
 {
     hf_error unsent;
@@ -222,10 +235,8 @@ static int exchange_handshake(candidate *self, const hf__redis_config *config, h
         *err = unsent;
         return sent;
     }
-    if (filled < 0 && self->handshake.received == 0 && !config->tls.on && config->path == nullptr)
-        return hf__fail(err, HF_EUNREACHABLE,
-                        "%s %s closed the connection during the handshake (if the port uses TLS, write rediss%s://)",
-                        self->stream.kind, self->stream.address, config->is_sentinel ? "-sentinel" : "");
+    if (filled < 0 && self->handshake.received == 0 && !config->tls.on)
+        return closed_unanswered(&self->stream, config, err);
     return filled < 0 ? filled : 0;
 }
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* Imitations of the services of docs/stores/managed.md that the doctor can recognize. */
+/* Imitations of the services of docs/stores/managed.md that Holdfast can recognize. */
 #include <stdio.h>
 #include <string.h>
 
@@ -67,10 +67,26 @@ static void upstash_gets_a_note(void **state)
     assert_int_equal(severity_if_it_says(info, "# Server\r\nupstash_version:1.13.3\r\n"), HF_NOTABLE);
 }
 
+/* Twemproxy closes the connection at the first command that it does not know. */
+static void a_proxy_that_closes_the_connection_is_named(void **state)
+{
+    hf_client *client;
+    hf_error   err;
+
+    (void)state;
+    proxy_add(server_proxy, &(proxy_rule){.way = PROXY_UP, .what = PROXY_CUT, .match = "CLIENT"});
+    int status = hf_open(&client, proxied_url(), nullptr, &err);
+    proxy_clear(server_proxy);
+    assert_status(HF_EUNREACHABLE, status);
+    assert_non_null(strstr(err.text, "if it is a proxy such as Twemproxy, connect to the server itself"));
+    assert_non_null(strstr(err.text, "if the port uses TLS, write rediss://"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {fixture_test(scripts_that_may_not_call_time_grant_nothing),
-                                       fixture_test(upstash_gets_a_note)};
+                                       fixture_test(upstash_gets_a_note),
+                                       fixture_test(a_proxy_that_closes_the_connection_is_named)};
 
     return cmocka_run_group_tests(tests, fixture_start, fixture_stop);
 }
