@@ -67,17 +67,26 @@ static void a_cluster_hears_of_each_defect(void **)
     }
 }
 
+/* The text is empty if the page cannot be read. */
+static const char *read_page(void)
+{
+    static char text[20000];
+    FILE       *file = fopen(page_path, "r");
+
+    if (file != nullptr) {
+        text[fread(text, 1, sizeof text - 1, file)] = '\0';
+        fclose(file);
+    }
+    return text;
+}
+
 static void the_page_names_the_releases_that_the_doctor_advises(void **)
 {
-    static char page[20000];
+    const char *page = read_page();
     verdict     all = verdict_on("3.4.0", true);
-    FILE       *file = fopen(page_path, "r");
     char        releases[80];
     int         count = 0;
 
-    assert_non_null(file);
-    assert_true(fread(page, 1, sizeof page - 1, file) > 0);
-    fclose(file);
     for (const char *at = all.texts; (at = strstr(at, "upgrade to ")) != nullptr; at++, count++) {
         assert_int_equal(sscanf(at, "upgrade to %79[0-9., ]", releases), 1);
         if (strstr(page, releases) == nullptr)

@@ -2,7 +2,8 @@
 /* See version.h. */
 #include "stores/etcd/admin/version.h"
 
-#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include "base/array.h"
 
@@ -32,9 +33,13 @@ static const defect defects[] = {
 
 static bool predates(const char *version, const unsigned fixes[3])
 {
-    unsigned minor, patch;
+    char         *end;
+    unsigned long minor;
 
-    return sscanf(version, "3.%4u.%4u", &minor, &patch) == 2 && (minor < 4 || (minor <= 6 && patch < fixes[minor - 4]));
+    if (strncmp(version, "3.", 2) != 0)
+        return false;
+    minor = strtoul(version + 2, &end, 10);
+    return *end == '.' && (minor < 4 || (minor <= 6 && strtoul(end + 1, nullptr, 10) < fixes[minor - 4]));
 }
 
 void hf__etcd_report_version(hf__findings *findings, const char *host, const char *version, bool is_cluster)
