@@ -44,6 +44,25 @@ def test_java_has_metrics_and_logs(run, tmp_path):
     run("java", f"-Dmetrics={tmp_path}/metrics", *junit("-c", "holdfast.MetricsInOwnJvm"), cwd=ROOT)
 
 
+def test_java_has_a_metric_for_each_figure_of_the_agent(tmp_path):
+    series = {
+        "unanswered": "unanswered_acquires", "unconfirmed": "unconfirmed_acquires", "linger": "linger_seconds",
+        "undelivered": "undelivered_releases", "renewed": "renewed_total", "errors": "request_errors_total",
+        "notifications": "notifications_total", "unrecorded": "unrecorded_total",
+        "attempts": 'requests_total{operation="attempt"}', "releases": 'requests_total{operation="release"}',
+        "renewals": 'requests_total{operation="renew"}',
+    }  # fmt: skip
+    figures = {member: 1000 * number for number, member in enumerate(series, 1)}
+    edits = "; ".join(f's/"{member}":[0-9]*/"{member}":{figure}/' for member, figure in figures.items())
+    agent = tmp_path / "holdfast"
+    agent.write_text(f"#!/bin/sh\n'{HOLDFAST}' serve | sed -u '{edits}'\n")
+    agent.chmod(0o755)
+    text = output("env", f"HOLDFAST_AGENT={agent}", *JAVA, "-cp", CLASSES, "AgentMetrics")
+    values = dict(line.rsplit(" ", 1) for line in text.splitlines())
+    figures["linger"] /= 1000
+    assert {member: float(values[f"holdfast_client_{name}"]) for member, name in series.items()} == figures
+
+
 def test_java_recipes_for_metrics_are_those_that_run():
     properties = "tests/clients/monitoring/java/src/main/resources/application.properties"
     for page, source in [("examples/java.md", "bindings/java/core/src/test/java/holdfast/MetricsInOwnJvm.java"),
@@ -163,6 +182,12 @@ def test_java_refuses_an_old_agent(tmp_path, is_named):
         worker("open_lazily", "memory:")
         with pytest.raises(Refused, match=refusal):
             worker("lock", "a")
+
+
+def test_java_refuses_a_missing_agent(tmp_path):
+    with Worker(COMMANDS["java"], HOLDFAST_AGENT=str(tmp_path / "missing")) as worker:
+        with pytest.raises(Refused, match=r"HF_EAGENT.*cannot start the agent"):
+            worker("open", "memory:", 30000)
 
 
 @slow

@@ -405,7 +405,7 @@ class PlainLockTest extends Habits {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("idle")
     void onlyAWaitThatMayDeadlockHasALimit() throws Exception {
         Grant rival = inBackground(() -> store.lock("busy" + id)).get();
         ThreadLock busy = store.asLock("busy" + id);
@@ -430,7 +430,7 @@ class PlainLockTest extends Habits {
     }
 
     @Test
-    @Tag("slow")
+    @Tag("idle")
     void aLoopOfTriesEndsADeadlockOfKeptLocks() throws Exception {
         CyclicBarrier bothKeepALock = new CyclicBarrier(2);
         List<Future<String>> outcomes = Stream.of(List.of("a", "b"), List.of("b", "a"))

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import holdfast.spring.Locked;
 import holdfast.spring.Once;
+import holdfast.spring.TransactionLock;
 import jakarta.annotation.PostConstruct;
 import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
@@ -19,6 +20,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+import org.springframework.cache.annotation.CacheEvict;
+import org.springframework.cache.annotation.Cacheable;
+import org.springframework.cache.concurrent.ConcurrentMapCacheManager;
 import org.springframework.context.annotation.Bean;
 import org.springframework.integration.transaction.PseudoTransactionManager;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
@@ -97,6 +101,40 @@ class RefusalTest {
                 .withPropertyValues("spring.aop.auto=false")
                 .withBean(Healthy.class)
                 .run(context -> assertThat(context).getFailure().hasMessageContaining("no proxy"));
+    }
+
+    static class BehindAnInterface implements Runnable {
+        @Override
+        public void run() {}
+
+        @Locked(key = "'name'")
+        public void work() {}
+    }
+
+    @Test
+    void aMethodThatTheProxyLacksIsRefused() {
+        APPLICATION
+                .withPropertyValues("spring.aop.proxy-target-class=false")
+                .withBean(BehindAnInterface.class)
+                .run(context -> assertThat(context).getFailure().hasMessageContaining("declare it there"));
+    }
+
+    static class Caching {
+        @TransactionLock(key = "'name'")
+        @Transactional("transactionManager")
+        @Cacheable("read")
+        @CacheEvict("changed")
+        String work() {
+            return "";
+        }
+    }
+
+    @Test
+    void aTransactionLockBesideBothKindsOfCachingIsRefused() {
+        WITH_TRANSACTIONS
+                .withUserConfiguration(AsyncTest.Features.class, Caching.class)
+                .withBean(ConcurrentMapCacheManager.class)
+                .run(context -> assertThat(context).getFailure().hasMessageContaining("move @Cacheable"));
     }
 
     @Test
@@ -278,6 +316,108 @@ class RefusalTest {
     static class NoDataSource {
         @Locked(key = "'name'")
         @Transactional("other")
+        void work() {}
+    }
+
+    @Refused("its key is empty")
+    static class NoKey {
+        @Locked(key = {})
+        void work() {}
+    }
+
+    @Refused("its key is empty")
+    static class BlankKey {
+        @Locked(key = " ")
+        void work() {}
+    }
+
+    @Refused("is no duration")
+    static class BadDuration {
+        @Locked(key = "'name'", waitAtMost = "soon")
+        void work() {}
+    }
+
+    @Refused("waitAtMost must not be negative")
+    static class NegativeWait {
+        @Locked(key = "'name'", waitAtMost = "-1s")
+        void work() {}
+    }
+
+    @Refused("retries must not be negative")
+    static class NegativeRetries {
+        @Locked(key = "'name'", retries = -1)
+        void work() {}
+    }
+
+    @Refused("tries must not be negative")
+    static class NegativeTries {
+        @Once(key = "'name'", keep = "1h", tries = -1)
+        void work() {}
+    }
+
+    @Refused("a call has one wait")
+    static class TwoWaits {
+        @Locked(key = "'name'", waitAtMost = "1s")
+        @Once(key = "'name'", keep = "1h", waitAtMost = "2s")
+        void work() {}
+    }
+
+    @Refused("tries needs every")
+    static class TriesOfATransaction {
+        @Once(key = "'name'", tries = 2)
+        @Transactional("transactionManager")
+        void work() {}
+    }
+
+    @Refused("maxHold limits a store's lock")
+    static class LimitsATransactionLock {
+        @TransactionLock(key = "'name'")
+        @Once(key = "'name'", maxHold = "1m")
+        @Transactional("transactionManager")
+        void work() {}
+    }
+
+    @Refused("refresh needs a transaction")
+    static class RefreshAlone {
+        @Once(key = "'name'", keep = "1h", refresh = Account.class)
+        void work() {}
+    }
+
+    @Refused("it needs a transaction manager")
+    static class TwoManagers {
+        @TransactionLock(key = "'name'")
+        void work() {}
+    }
+
+    @Refused("a call that stands by")
+    static class JobWithResult {
+        @Scheduled(cron = "0 0 2 * * *")
+        @Once(key = "'name'")
+        int work() {
+            return 0;
+        }
+    }
+
+    @Refused("it has several schedules")
+    static class TwoSchedules {
+        @Scheduled(cron = "0 0 2 * * *")
+        @Scheduled(cron = "0 0 3 * * *")
+        @Once(key = "'name'")
+        void work() {}
+    }
+
+    @Refused("give the zone to @Scheduled")
+    static class ZoneOfASchedule {
+        @Scheduled(cron = "0 0 2 * * *")
+        @Once(key = "'name'", zone = "UTC")
+        void work() {}
+    }
+
+    @Refused("different zones")
+    static class TwoZones {
+        @Scheduled(cron = "0 0 2 * * *", zone = "UTC")
+        @Scheduled(cron = "0 0 3 * * *", zone = "Asia/Tokyo")
+        @Once(key = "'name'", every = "day")
         void work() {}
     }
 }

@@ -64,6 +64,18 @@ class R2dbcTest {
                 .run(context -> assertThat(context).getFailure().hasMessageContaining("give lockOnly"));
     }
 
+    static class Blocking {
+        @Locked(key = "'wallet'")
+        @Transactional
+        void work() {}
+    }
+
+    @Test
+    void aBlockingMethodWithThatManagerIsRefusedToo() {
+        application.withBean(Blocking.class)
+                .run(context -> assertThat(context).getFailure().hasMessageContaining("a guard needs JDBC"));
+    }
+
     @Test
     void aCrowdLosesNoUpdate() {
         application.run(context -> {

@@ -47,7 +47,6 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** A lock brings the earlier entities up to date, and fails for a new version or a deleted row. */
-@Tag("slow")
 class EntitiesTest extends Scenes {
     @ParameterizedTest
     @EachForm
@@ -224,6 +223,7 @@ class EntitiesTest extends Scenes {
     }
 
     @Test
+    @Tag("slow")
     void aChildBehindACascadeKeepsItsLazyCollection() {
         rival("INSERT INTO auction (id) VALUES (#)");
         rival("INSERT INTO bid (id, amount, auction_id) VALUES (#, 10, #), (-#, 20, #)");
@@ -510,6 +510,7 @@ class EntitiesTest extends Scenes {
     }
 
     @Test
+    @Tag("slow")
     void fiftyLocksCostAFewStatementsEach() {
         List<Long> ids = new ArrayList<>();
         for (int i = 0; i < 50; i++) ids.add(ledger.newItems());

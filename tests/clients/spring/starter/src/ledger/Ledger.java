@@ -44,7 +44,10 @@ final class Ledger implements AutoCloseable {
     static class Application {}
 
     Ledger(List<Class<?>> beans, String... properties) {
-        String url = newDatabase();
+        this(newDatabase(), beans, properties);
+    }
+
+    Ledger(String url, List<Class<?>> beans, String... properties) {
         context = new SpringApplicationBuilder(Application.class, Locks.class, NamingLocks.class)
                 .sources(beans.toArray(Class<?>[]::new))
                 .web(WebApplicationType.NONE)
@@ -68,7 +71,7 @@ final class Ledger implements AutoCloseable {
         TABLES.forEach(table -> rival.execute("CREATE INDEX of_" + table + " ON part (" + table + ")"));
     }
 
-    private static String newDatabase() {
+    static String newDatabase() {
         String url = System.getenv("SPRING_DATASOURCE_URL");
         String name = "ledger" + UUID.randomUUID().toString().replace("-", "");
         new JdbcTemplate(new DriverManagerDataSource(url)).execute("CREATE DATABASE " + name);

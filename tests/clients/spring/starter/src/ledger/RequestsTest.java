@@ -22,13 +22,11 @@ import ledger.Model.Savings;
 import ledger.Model.Wallet;
 import ledger.Rarities.Address;
 import ledger.Rarities.Shipment;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** What a request has loaded or changed before its lock, such as its logged-in user, and what a retry makes of it. */
-@Tag("slow")
 class RequestsTest extends Scenes {
     private String customer() {
         String query = "SELECT CONCAT(amount, ' ', settings, ' ', title) FROM customer WHERE id = ?";

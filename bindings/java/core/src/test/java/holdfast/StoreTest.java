@@ -24,6 +24,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.LockSupport;
 import java.util.logging.Logger;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 
@@ -34,6 +35,20 @@ class StoreTest {
     final Store store = Store.open("memory:");
 
     int counter;
+
+    @Test
+    void aCallThatMakesNoSenseIsRefused() throws Exception {
+        List<String> tooMany =
+                IntStream.rangeClosed(0, 1000).mapToObj("name:%d"::formatted).toList();
+        assertTrue(assertCode("HF_EINVALID", () -> store.lockAll(tooMany))
+                .getMessage()
+                .contains("1,000 names"));
+        assertCode("HF_EINVALID", () -> store.semaphore("a", 2, Option.refresh(String.class)));
+        assertCode("HF_EINVALID", () -> store.asSemaphore("a", 2, Option.weight(2)));
+        assertCode("HF_EINVALID", () -> store.lock("a", Option.lease(HOUR)).extend(Duration.ZERO));
+        assertCode("HF_EUNSUPPORTED", () -> store.readLock("b").guard(null));
+        assertThrows(UnsupportedOperationException.class, store.asLock("c")::newCondition);
+    }
 
     @Test
     void eachKindExcludesWhatItShould() throws Exception {
