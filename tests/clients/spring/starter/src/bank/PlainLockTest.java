@@ -23,6 +23,7 @@ import holdfast.Jdbc;
 import holdfast.Option;
 import holdfast.Store;
 import holdfast.ThreadLock;
+import holdfast.internal.base.EventLog;
 import java.sql.Connection;
 import java.sql.PreparedStatement;
 import java.time.Duration;
@@ -31,6 +32,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CyclicBarrier;
 import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Gatherers;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -48,6 +50,7 @@ import org.springframework.dao.DataAccessException;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.jdbc.support.JdbcTransactionManager;
+import org.springframework.test.util.ReflectionTestUtils;
 import org.springframework.transaction.annotation.Transactional;
 import org.springframework.transaction.support.TransactionTemplate;
 
@@ -369,8 +372,15 @@ class PlainLockTest extends Habits {
         }
     }
 
+    /** The process logs ten losses a minute, and other tests may have used those up. */
+    @SuppressWarnings("unchecked")
+    private static void forgetLoggedLosses() {
+        ((AtomicReference<long[]>) ReflectionTestUtils.getField(EventLog.LOSSES, "latest")).set(new long[0]);
+    }
+
     @Test
     void anEndedLeaseIsLoggedAndFailsNoLaterWork(CapturedOutput output) throws Exception {
+        forgetLoggedLosses();
         ThreadLock lock = store.asLock(id);
         inCrowd(1, () -> {
             lock.lock(100, MILLISECONDS);

@@ -19,7 +19,7 @@ import reactor.core.publisher.Mono;
 /** Locks, calls a reactive method and releases, for each subscription. This class needs Reactor. */
 record LockedPublisher(AsyncAdvice advice, Supplier<AsyncCall> calls, WaitFuture.Outcome<Object> method) {
     private static final Duration POLL = Duration.ofMillis(5);
-    /** Spring never ends a transaction whose beginning has crossed the cancellation. */
+    /** A transaction whose beginning crosses the cancellation may never show its end. */
     private static final Duration COMMIT_PATIENCE = Duration.ofSeconds(30);
 
     /** A single value comes after the release, because its subscriber may cancel as soon as it has it. */
