@@ -71,6 +71,10 @@ const FIRST_STEPS: Record<string, Call> = {
     store.transaction([], (fn) => em.transactional(fn), work, { key: newName() }) as Promise<never>,
 };
 
+const share: Call = (em, name, work) => em.transactional((tx) => lockIn(tx, [], () => work(tx), { shared: [name] }));
+/** The call under test, and its rival's. */
+const READER_AND_WRITER = { 'the rival shares': [LOCKS.lockIn, share], 'the caller shares': [share, LOCKS.lockIn] };
+
 type Lock = (tx: Em, refresh?: object[]) => Promise<unknown>;
 
 const LATER_LOCKS: Record<string, Lock> = {
@@ -187,6 +191,24 @@ for (const target of targets) {
     if (target.isMysql) {
       for (const [name, call] of Object.entries(FIRST_STEPS)) describe(name, () => declareSnapshots(call));
       describe('lockIn with rivals', () => declareRivals(LOCKS.lockIn));
+
+      for (const [roles, [own, other]] of Object.entries(READER_AND_WRITER)) {
+        test(`the entities show a holder that has followed a reload (${roles})`, async (t) => {
+          const { em, id, buyer } = await earlierBuyer();
+          await share(newRequest(), id, () => {}); // only a name's first reader changes its row
+          const rival = await createConnection(target.url);
+          t.after(() => rival.end());
+          let left = 1;
+          watchReads(t, async () => {
+            if (left-- <= 0) return;
+            const write = () => rival.query('UPDATE buyer SET credit = 70 WHERE id = ?', [id]);
+            await rival.query('BEGIN');
+            await (other === share ? lockIn(rival, [], write, { shared: [id] }) : lockIn(rival, id, write));
+            await rival.query('COMMIT');
+          });
+          assert.equal(await own(em, id, () => buyer.credit), 70);
+        });
+      }
 
       test('a guard shows the holder for which it has waited', async (t) => {
         for (const call of [LOCKS.guard, LOCKS.transaction]) {
@@ -475,6 +497,18 @@ for (const target of targets) {
           await LOCKS.lockIn(em, newName(), () => {});
         }
       });
+
+      for (const [roles, [own, other]] of Object.entries(READER_AND_WRITER)) {
+        test(`shows each holder of a shared name (${roles})`, async () => {
+          const { em, buyers: [buyer] } = await beginBatch();
+          for (const credit of [70, 40]) {
+            const write = `UPDATE buyer SET credit = ${credit} WHERE id = '${buyer.id}'`;
+            await other(newRequest(), buyer.id, (tx) => tx.execute(write));
+            assert.equal(await own(em, buyer.id, () => buyer.credit), credit);
+            await LOCKS.lockIn(em, newName(), () => {});
+          }
+        });
+      }
 
       for (const isNewName of [true, false]) {
         test(`shows a holder for which it has waited (new name: ${isNewName})`, async () => {
