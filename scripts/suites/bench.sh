@@ -31,6 +31,12 @@ bench_guards() {
 
 # ---- Beside what a user would take instead ----
 
+# 64 readers of one transaction lock beside 64 of different ones, and beside advisory locks.
+bench_readers() {
+    need tests
+    bench/readers "$build" "$@"
+}
+
 # Each feature in each language, on Redis, PostgreSQL and MySQL, beside the usual libraries.
 bench_features() {
     need spring tests wheel
