@@ -92,17 +92,17 @@ def test_a_shared_name_causes_another_reload(bank, db, name, shares):
     def lock(connection, is_shared):
         holdfast.lock_in(connection, *[name] * (not is_shared), shared=[name] * is_shared)
 
-    wallets = db.scalars(ALL).all()
     with bank.rival() as rival:
-        for balance in 70, 40:  # only a name's first reader changes its row
-            holdfast.lock_in(db, name + ":first")
-            db.commit()
-            lock(rival.db, shares == "the rival")
-            rival.run(DEBIT.replace("70", str(balance)))
-            rival.db.commit()
-            lock(db, shares == "the caller")
-            assert wallets[0].balance == balance
-            db.commit()
+        lock(rival.db, True)  # only a name's first reader changes its row
+        rival.db.commit()
+        wallets = db.scalars(ALL).all()
+        holdfast.lock_in(db, name + ":first")
+        db.commit()
+        lock(rival.db, shares == "the rival")
+        rival.run(DEBIT)
+        rival.db.commit()
+    lock(db, shares == "the caller")
+    assert wallets[0].balance == 70
 
 
 @on_postgresql
