@@ -41,7 +41,6 @@ __attribute__((format(printf, 2, 3))) static int fail(struct parser *parser, con
 
     *parser->err = (hf_error){.status = HF_EINVALID};
     va_start(args, format);
-    /* NOLINTNEXTLINE(clang-analyzer-valist.Uninitialized): it misses the line above */
     vsnprintf(parser->err->text, sizeof(parser->err->text), format, args);
     va_end(args);
     return HF_EINVALID;

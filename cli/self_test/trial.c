@@ -26,7 +26,6 @@ void trial_report(struct trial *trial, enum outcome outcome, const char *format,
         return;
     trial->outcome = outcome;
     va_start(arguments, format);
-    /* NOLINTNEXTLINE(clang-analyzer-valist.Uninitialized): it misses the line above */
     vsnprintf(trial->text, sizeof(trial->text), format, arguments);
     va_end(arguments);
 }

@@ -81,7 +81,6 @@ __attribute__((format(printf, 2, 3))) static int refuse(hf_error *err, const cha
 
     *err = (hf_error){.status = HF_EINVALID};
     va_start(arguments, format);
-    /* NOLINTNEXTLINE(clang-analyzer-valist.Uninitialized): it misses the line above */
     vsnprintf(err->text, sizeof(err->text), format, arguments);
     va_end(arguments);
     hf_redact(err->text, sizeof(err->text));

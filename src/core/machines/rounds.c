@@ -140,6 +140,7 @@ static void undo_round(hf__rounds *r)
         r->batch_size = r->taken;
         while (r->taken > 0)
             hf__caller_waive_min_hold(r->held[--r->taken]);
+        /* NOLINTNEXTLINE(bugprone-branch-clone): the order of the conditions matters */
     } else if (r->round == 0 && r->status == HF_BUSY) { /* the store has not said who holds which member */
         begin_round(r);
     } else if (!is_worth_another_round(r) || hf__now_us() >= r->until_us) {

@@ -8,13 +8,13 @@
 
 #include <holdfast/admin.h>
 
-int __wrap_hf_stats(hf_client *client, hf_snapshot *snapshot);
-int __wrap_hf_prefix_stats(hf_client *client, hf_prefix_waits rows[], size_t capacity);
-int __wrap_hf_process_stats(hf_process_snapshot *snapshot);
+int fake_stats(hf_client *client, hf_snapshot *snapshot) __asm__("__wrap_hf_stats");
+int fake_prefix_stats(hf_client *client, hf_prefix_waits rows[], size_t capacity) __asm__("__wrap_hf_prefix_stats");
+int fake_process_stats(hf_process_snapshot *snapshot) __asm__("__wrap_hf_process_stats");
 
 static char text[1 << 16];
 
-int __wrap_hf_stats(hf_client *, hf_snapshot *snapshot)
+int fake_stats(hf_client *, hf_snapshot *snapshot)
 {
     *snapshot = (hf_snapshot){.holds = 1,
                               .waiting = 2,
@@ -41,13 +41,13 @@ int __wrap_hf_stats(hf_client *, hf_snapshot *snapshot)
     return HF_OK;
 }
 
-int __wrap_hf_prefix_stats(hf_client *, hf_prefix_waits rows[], size_t)
+int fake_prefix_stats(hf_client *, hf_prefix_waits rows[], size_t)
 {
     rows[0] = (hf_prefix_waits){.label = "order", .waiting = 1, .waits = 2, .waited_us = 3'000'000};
     return 1;
 }
 
-int __wrap_hf_process_stats(hf_process_snapshot *snapshot)
+int fake_process_stats(hf_process_snapshot *snapshot)
 {
     *snapshot = (hf_process_snapshot){
         .committed = 1, .repeated = 2, .stale = 3, .busy = 4, .retried = 5, .unknown = 6, .failed = 7, .take_overs = 8};
