@@ -126,12 +126,12 @@ class AsyncCrowd {
         int id = random.nextInt(ACCOUNTS);
         long patience = random.nextInt(300);
         CompletableFuture<Grant> grant = store.lockAsync(table + id, WAIT);
-        CompletableFuture<Void> call = grant.thenCompose(held -> deposit(held, id));
+        CompletableFuture<Void> call = grant.thenCompose(held -> deposit(held, id)).copy();
         switch (random.nextInt(10)) {
             case 0 -> {}
             case 1, 2, 3 -> grant.orTimeout(patience, MILLISECONDS);
-            case 4, 5, 6 -> call.orTimeout(patience, MILLISECONDS);
-            default -> CompletableFuture.delayedExecutor(patience, MILLISECONDS).execute(() -> call.cancel(false));
+            case 4, 5, 6 -> call.orTimeout(patience, MILLISECONDS).whenComplete((_, _) -> grant.cancel(false));
+            default -> CompletableFuture.delayedExecutor(patience, MILLISECONDS).execute(() -> grant.cancel(false));
         }
         return call;
     }

@@ -212,7 +212,7 @@ class AsyncTest {
         play((worker, store) -> {
             Grant rival = store.lock("job");
             worker.stage(() -> counted(completedFuture(1))).cancel(false);
-            worker.stage(() -> counted(completedFuture(1))).thenApply(Object::toString).orTimeout(1, MILLISECONDS);
+            worker.stage(() -> counted(completedFuture(1))).orTimeout(1, MILLISECONDS);
             worker.mono(() -> counted(Mono.just(1))).subscribe().dispose();
             until(() -> figure(store, "waiting") == 0);
             rival.close();

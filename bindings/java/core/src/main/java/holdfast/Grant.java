@@ -18,8 +18,7 @@ import java.util.concurrent.CompletableFuture;
 public final class Grant implements AutoCloseable {
     final GrantState state;
 
-    /** Unlike with {@link #of}, the state does not keep this object reachable. */
-    Grant(GrantState state) {
+    private Grant(GrantState state) {
         this.state = state;
     }
 

@@ -224,16 +224,14 @@ public final class Store implements AutoCloseable {
      * }</pre>
      *
      * <ul>
-     *   <li>The wait is withdrawn if the future ends first, as by {@code cancel} or {@code orTimeout}. So it is if each
-     *       chain of stages that was made from it has ended, and no thread or other future waits for it.
-     *   <li>A grant that arrives at that moment is either released, or given to your functions, which must close it.
-     *       Unlike those of a plain future, they run even if their own stage has been cancelled or has timed out.
-     *   <li>A timeout of {@code get} does not end the wait. If nobody waits when the grant arrives, it is released, and
-     *       the call waits anew once you ask again. After 30 seconds without that, the future is cancelled.
-     *   <li>If you give up just after the grant, and drop it, it is released only after a garbage collection.
-     *       {@code Mono.fromFuture} drops such a grant, so add {@code doOnDiscard(Grant.class, Grant::closeAsync)}.
-     *   <li>Holdfast cannot see that a future of another origin has ended, such as one of {@code allOf}, or of a
-     *       {@code thenCompose} whose function returns this one. So limit the wait with {@link Option#waitAtMost}.
+     *   <li>The result is a plain {@code CompletableFuture}. If it ends first, as by {@code cancel} or
+     *       {@code orTimeout}, the wait is withdrawn, and a grant that crosses that is released. If {@code cancel}
+     *       returns false, the future may have a grant, which you must close.
+     *   <li>Give {@link Option#waitAtMost}, or put {@code orTimeout} directly on this future. A timeout of {@code get},
+     *       or the end of a later stage, leaves the wait alone. The function of such a stage is skipped, so the lock
+     *       stays held unless other code closes the grant.
+     *   <li>{@code Mono.fromFuture} drops a grant that crosses its cancellation, so add
+     *       {@code doOnDiscard(Grant.class, Grant::closeAsync)}.
      * </ul>
      *
      * @param name the name of the lock
@@ -252,7 +250,7 @@ public final class Store implements AutoCloseable {
      * @return the future of the grant
      */
     public CompletableFuture<Grant> lockAllAsync(Collection<String> names, Option... options) {
-        return client.acquireAsync("mutex", names, Option.collect(options), Grant::new);
+        return client.acquireAsync("mutex", names, Option.collect(options), Grant::of);
     }
 
     /**
@@ -263,7 +261,7 @@ public final class Store implements AutoCloseable {
      * @return the future of the grant
      */
     public CompletableFuture<Grant> readLockAsync(String name, Option... options) {
-        return client.acquireAsync("reader", List.of(name), Option.collect(options), Grant::new);
+        return client.acquireAsync("reader", List.of(name), Option.collect(options), Grant::of);
     }
 
     /**
@@ -274,7 +272,7 @@ public final class Store implements AutoCloseable {
      * @return the future of the grant
      */
     public CompletableFuture<Grant> writeLockAsync(String name, Option... options) {
-        return client.acquireAsync("writer", List.of(name), Option.collect(options), Grant::new);
+        return client.acquireAsync("writer", List.of(name), Option.collect(options), Grant::of);
     }
 
     /**
@@ -288,7 +286,7 @@ public final class Store implements AutoCloseable {
     public CompletableFuture<Grant> semaphoreAsync(String name, int limit, Option... options) {
         Map<String, Object> request = Option.collect(options);
         request.put("limit", limit);
-        return client.acquireAsync("semaphore", List.of(name), request, Grant::new);
+        return client.acquireAsync("semaphore", List.of(name), request, Grant::of);
     }
 
     /**

@@ -8,22 +8,24 @@ import static holdfast.Support.assertCode;
 import static holdfast.Support.until;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 import static java.util.concurrent.CompletableFuture.failedFuture;
-import static java.util.concurrent.TimeUnit.HOURS;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.junit.jupiter.api.Assertions.*;
 
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
+import java.lang.ref.WeakReference;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
@@ -49,6 +51,10 @@ class AsyncTest {
     void assertNothingIsLeft(String name) throws Exception {
         until(() -> figure("waiting") == 0 && figure("held") == 0);
         store.lock(name, Option.waitAtMost(PATIENCE)).close();
+    }
+
+    static void giveUp(CompletableFuture<Grant> future) {
+        if (!future.cancel(false)) future.join().close();
     }
 
     @Test
@@ -86,7 +92,7 @@ class AsyncTest {
     @Test
     void aLazyStoreConnectsWithoutItsCaller() throws Throwable {
         try (Store lazy = Store.open("memory:", Option.lazy())) {
-            lazy.lockAsync("a").thenCompose(Grant::closeAsync).cancel(false);
+            giveUp(lazy.lockAsync("a"));
             assertTrue(await(lazy.lockAsync("a")).isHeld());
         }
     }
@@ -102,26 +108,16 @@ class AsyncTest {
     @Test
     void eachEarlyEndWithdrawsTheWait() throws Exception {
         AtomicInteger runs = new AtomicInteger();
-        Consumer<Grant> work = _ -> runs.incrementAndGet();
         List<Consumer<CompletableFuture<Grant>>> ends = List.of(
                 future -> future.cancel(false),
                 future -> future.complete(null),
                 future -> future.completeExceptionally(new IOException()),
                 future -> future.orTimeout(1, MILLISECONDS),
-                future -> future.completeOnTimeout(null, 1, MILLISECONDS),
-                future -> future.thenAccept(work).cancel(false),
-                future -> future.thenAcceptAsync(work).thenApply(_ -> "").orTimeout(1, MILLISECONDS),
-                future -> future.exceptionally(_ -> null).cancel(false),
-                future -> future.orTimeout(1, HOURS).thenAccept(work).cancel(false),
-                future -> List.of(future.thenAccept(work), future.copy()).forEach(stage -> stage.cancel(false)),
-                future -> {
-                    CompletableFuture<Grant> timeout = new CompletableFuture<>();
-                    future.applyToEither(timeout, _ -> "");
-                    timeout.complete(null);
-                });
+                future -> future.completeOnTimeout(null, 1, MILLISECONDS));
         Grant holder = store.lock("a");
         for (var end : ends) {
             CompletableFuture<Grant> future = store.lockAsync("a");
+            future.thenAccept(grant -> runs.addAndGet(grant == null ? 0 : 1));
             end.accept(future);
             until(() -> future.isDone() && figure("waiting") == 0);
         }
@@ -131,111 +127,77 @@ class AsyncTest {
     }
 
     @Test
-    void aGrantDoesNotReachAStageWhoseTimeoutIsStillBeingHandled() throws Throwable {
-        Grant holder = store.lock("a");
-        CompletableFuture<Grant> future = store.lockAsync("a");
-        CompletableFuture<Void> stage = future.thenAccept(_ -> {});
-        CompletableFuture<Void> fallback = stage.exceptionally(_ -> {
-            holder.close();
-            store.lockAsync("a").join().close();
-            return null;
-        });
-        stage.cancel(false);
-        await(fallback);
-        assertTrue(future.isCancelled());
-    }
-
-    @Test
-    void aFunctionGetsTheGrantThatHasComeBeforeItsCancellation() throws Throwable {
-        Grant holder = store.lock("a");
-        CompletableFuture<Runnable> queued = new CompletableFuture<>();
-        CompletableFuture<Void> stage = store.lockAsync("a").thenAcceptAsync(Grant::close, queued::complete);
-        holder.close();
-        Runnable function = await(queued);
-        stage.cancel(false);
-        function.run();
-        assertNothingIsLeft("a");
-    }
-
-    @Test
-    void anObserverThatGivesUpLeavesTheWaitToTheOthers() throws Throwable {
-        List<Function<CompletableFuture<Grant>, CompletableFuture<?>>> others =
-                List.of(future -> future.thenApply(grant -> grant), CompletableFuture::allOf);
-        for (var other : others) {
+    void theEndOfAnotherStageLeavesTheWaitAlone() throws Throwable {
+        List<Function<CompletableFuture<Grant>, CompletableFuture<?>>> sides = List.of(
+                future -> future.copy().orTimeout(1, MILLISECONDS),
+                future -> future.thenRun(() -> {}).completeOnTimeout(null, 1, MILLISECONDS),
+                future -> future.applyToEither(
+                        new CompletableFuture<Grant>().completeOnTimeout(null, 1, MILLISECONDS), grant -> grant));
+        for (var side : sides) {
             Grant holder = store.lock("a");
             CompletableFuture<Grant> future = store.lockAsync("a");
-            CompletableFuture<?> waiting = other.apply(future);
-            future.thenRun(() -> {}).cancel(false);
-            assertNull(await(future.copy().completeOnTimeout(null, 1, MILLISECONDS)));
+            until(side.apply(future)::isDone);
             holder.close();
-            await(waiting);
+            assertTrue(await(future).isHeld());
             future.join().close();
         }
     }
 
     @Test
-    void aLaterStageClosesTheGrantAlthoughItWasCancelled() throws Throwable {
-        for (boolean isGranted : List.of(false, true)) {
-            Grant holder = store.lock("a");
-            CompletableFuture<Grant> future = store.lockAsync("a");
-            if (isGranted) await(holder.closeAsync().thenCompose(_ -> future));
-            CompletableFuture<Runnable> queued = new CompletableFuture<>();
-            CompletableFuture<Void> last =
-                    future.thenApplyAsync(grant -> grant, queued::complete).thenCompose(Grant::closeAsync);
-            holder.close();
-            Runnable passThrough = await(queued);
-            assertTrue(last.cancel(false));
-            passThrough.run();
-            assertFalse(future.join().isHeld());
-        }
-    }
-
-    /** As Reactor does when its subscriber leaves just then, the function ignores the grant. */
-    @Test
-    void aGrantThatIsDroppedAfterALateCancellationIsReleased() throws Throwable {
-        await(store.lockAsync("never closed"));
-        CompletableFuture<Grant> kept = store.lockAsync("kept");
-        await(kept);
-        assertFalse(kept.cancel(true));
-        dropGrant();
-        until(() -> {
-            System.gc();
-            return store.holders("a").isEmpty();
-        });
-        assertTrue(kept.join().isHeld());
-        assertEquals(1, store.holders("never closed").size());
-    }
-
-    void dropGrant() throws Throwable {
+    void workThatHasTimedOutIsSkipped() throws Throwable {
+        AtomicInteger runs = new AtomicInteger();
+        Grant holder = store.lock("a");
         CompletableFuture<Grant> future = store.lockAsync("a");
-        await(future.handle((_, _) -> null));
-        assertFalse(future.cancel(true));
+        CompletableFuture<Void> closed = future.thenCompose(Grant::closeAsync);
+        CompletableFuture<Integer> work =
+                future.thenApply(_ -> runs.incrementAndGet()).orTimeout(1, MILLISECONDS);
+        assertThrows(TimeoutException.class, () -> await(work));
+        holder.close();
+        await(closed);
+        assertNothingIsLeft("a");
+        assertEquals(0, runs.get());
     }
 
     @Test
-    void aTimeoutOfGetLeavesNoLockAndAllowsAnotherGet() throws Throwable {
-        List<Function<CompletableFuture<Grant>, CompletableFuture<?>>> returns =
-                List.of(future -> future, CompletableFuture::copy, CompletableFuture::allOf);
-        for (var askAgain : returns) {
+    void pollingSeesTheGrantAfterATimeoutOfGet() throws Exception {
+        List<Predicate<CompletableFuture<Grant>>> polls = List.of(
+                CompletableFuture::isDone,
+                future -> future.state() == Future.State.SUCCESS,
+                future -> future.getNow(null) != null);
+        for (var poll : polls) {
             Grant holder = store.lock("a");
             CompletableFuture<Grant> future = store.lockAsync("a");
             assertThrows(TimeoutException.class, () -> future.get(1, MILLISECONDS));
-            assertEquals(1, figure("waiting"));
             holder.close();
-            assertNothingIsLeft("a");
-            await(askAgain.apply(future));
+            until(() -> poll.test(future));
             assertTrue(future.join().isHeld());
             future.join().close();
         }
     }
 
     @Test
+    void aLockOutlastsItsUnreachableGrant() throws Throwable {
+        WeakReference<?> future = lockForGood("a");
+        until(() -> {
+            System.gc();
+            return future.refersTo(null);
+        });
+        assertCode("HF_BUSY", () -> store.lock("a", Option.waitAtMost(Duration.ofMillis(200))));
+    }
+
+    WeakReference<?> lockForGood(String name) throws Throwable {
+        CompletableFuture<Grant> future = store.lockAsync(name);
+        await(future);
+        assertFalse(future.cancel(true));
+        return new WeakReference<>(future);
+    }
+
+    @Test
     void aGrantThatCrossesACancellationIsReleased() throws Exception {
         for (int i = 0; i < 1000; i++) {
             CompletableFuture<Grant> future = store.lockAsync("a");
-            CompletableFuture<?> cancelled = i % 2 == 0 ? future : future.thenComposeAsync(Grant::closeAsync);
             LockSupport.parkNanos(i * 300L);
-            if (!cancelled.cancel(false) && cancelled == future) future.join().close();
+            giveUp(future);
         }
         assertNothingIsLeft("a");
     }

@@ -2,7 +2,7 @@
 package holdfast.spring;
 
 import holdfast.HoldfastException;
-import holdfast.internal.base.WaitFuture;
+import holdfast.internal.base.Futures;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -34,7 +34,7 @@ record AsyncAdvice(
         if (canWrite && !settings.isLockOnly()) throw refuseTransaction();
         List<String> names = settings.names(settings.prefixes.get().current(), invocation.getArguments());
         Supplier<AsyncCall> calls = () -> new AsyncCall(terms.get(), translation, names);
-        WaitFuture.Outcome<Object> method = () -> proceed(((ProxyMethodInvocation) invocation).invocableClone());
+        Futures.Outcome<Object> method = () -> proceed(((ProxyMethodInvocation) invocation).invocableClone());
         return settings.completion == Completion.STAGE
                 ? lockStage(calls.get(), method)
                 : new LockedPublisher(this, calls, method).toResult();
@@ -53,17 +53,17 @@ record AsyncAdvice(
     }
 
     /** Cancelling a stage does not stop its work. So it only withdraws a wait, and never ends the lock. */
-    private static CompletableFuture<Object> lockStage(AsyncCall call, WaitFuture.Outcome<Object> method) {
-        WaitFuture<Object> result = new WaitFuture<>();
-        result.onEnd(call::withdraw);
+    private static CompletableFuture<Object> lockStage(AsyncCall call, Futures.Outcome<Object> method) {
+        CompletableFuture<Object> result = new CompletableFuture<>();
+        result.whenComplete((_, _) -> call.withdraw());
         call.afterWait(() -> {
-            if (result.beginWork()) begin(call, method).whenComplete((value, error) -> end(call, result, value, error));
+            if (!result.isDone()) begin(call, method).whenComplete((value, error) -> end(call, result, value, error));
             else call.end();
         });
         return result;
     }
 
-    private static CompletionStage<?> begin(AsyncCall call, WaitFuture.Outcome<Object> method) {
+    private static CompletionStage<?> begin(AsyncCall call, Futures.Outcome<Object> method) {
         try {
             return call.invoke(method) instanceof CompletionStage<?> work
                     ? work
@@ -75,7 +75,7 @@ record AsyncAdvice(
 
     private static void end(AsyncCall call, CompletableFuture<Object> result, Object value, Throwable error) {
         call.end().thenRun(() -> {
-            Throwable failure = error != null ? WaitFuture.unwrap(error) : call.loss();
+            Throwable failure = error != null ? Futures.unwrap(error) : call.loss();
             if (failure != null) result.completeExceptionally(failure);
             else result.complete(value);
         });

@@ -5,7 +5,7 @@ import holdfast.Grant;
 import holdfast.HoldfastException;
 import holdfast.Option;
 import holdfast.Store;
-import holdfast.internal.base.WaitFuture;
+import holdfast.internal.base.Futures;
 import holdfast.internal.bridge.Bridge;
 import holdfast.internal.locks.GrantState;
 import holdfast.internal.locks.StoreClient;
@@ -59,11 +59,11 @@ final class AsyncCall {
     }
 
     void withdraw() {
-        if (!grant.isDone()) grant.cancel(false);
+        grant.cancel(false);
     }
 
     /** Calls the method after the wait. Returns null if the call is skipped, or has been ended. */
-    Object invoke(WaitFuture.Outcome<Object> method) throws Throwable {
+    Object invoke(Futures.Outcome<Object> method) throws Throwable {
         if (isDecided.getAndSet(true)) return null;
         try {
             if (grant.isCancelled()) return null;
@@ -82,7 +82,7 @@ final class AsyncCall {
     }
 
     /** Until the method returns, its thread's transactions are guarded, and a blocking wait for its lock is refused. */
-    private Object invokeUnder(Grant held, WaitFuture.Outcome<Object> method) throws Throwable {
+    private Object invokeUnder(Grant held, Futures.Outcome<Object> method) throws Throwable {
         List<GrantState> grants = List.of(Bridge.stateOf(held));
         grants.forEach(client.holds()::bind);
         LockContext context = new LockContext(List.of(), null, null, () -> GrantState.lossOf(grants));
@@ -105,7 +105,7 @@ final class AsyncCall {
     private CompletableFuture<Void> release() {
         if (grant.isCompletedExceptionally()) return CompletableFuture.completedFuture(null);
         return grant.join().closeAsync().exceptionally(error -> {
-            if (!isAccepted) loss = WaitFuture.unwrap(error);
+            if (!isAccepted) loss = Futures.unwrap(error);
             return null;
         });
     }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 package holdfast.spring;
 
-import holdfast.internal.base.WaitFuture;
+import holdfast.internal.base.Futures;
 import java.lang.reflect.AccessibleObject;
 import java.lang.reflect.Method;
 import java.util.Arrays;
@@ -67,7 +67,7 @@ record CacheAdvice(
     }
 
     /** Runs the advice as Spring would, around the rest of the call. */
-    Object around(MethodInvocation call, WaitFuture.Outcome<Object> rest) throws Throwable {
+    Object around(MethodInvocation call, Futures.Outcome<Object> rest) throws Throwable {
         return interceptor.invoke(new Replay(call.getThis(), call.getMethod(), call.getArguments(), rest));
     }
 
@@ -102,8 +102,7 @@ record CacheAdvice(
         return operation instanceof CacheEvictOperation eviction && eviction.isBeforeInvocation();
     }
 
-    private static void replay(
-            CacheInterceptor interceptor, MethodInvocation call, WaitFuture.Outcome<Object> outcome) {
+    private static void replay(CacheInterceptor interceptor, MethodInvocation call, Futures.Outcome<Object> outcome) {
         try {
             interceptor.invoke(new Replay(call.getThis(), call.getMethod(), call.getArguments(), outcome));
         } catch (Throwable e) {
@@ -112,7 +111,7 @@ record CacheAdvice(
     }
 
     /** A call that has this outcome, instead of going on through the proxy. */
-    private record Replay(Object getThis, Method getMethod, Object[] getArguments, WaitFuture.Outcome<Object> outcome)
+    private record Replay(Object getThis, Method getMethod, Object[] getArguments, Futures.Outcome<Object> outcome)
             implements MethodInvocation {
         @Override
         public Object proceed() throws Throwable {

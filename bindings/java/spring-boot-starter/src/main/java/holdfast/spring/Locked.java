@@ -58,7 +58,7 @@ import java.lang.annotation.Target;
  *   <li>A reactive type locks for each subscription, and needs Reactor. A cancellation ends the lock as soon as
  *       the method's own transaction has ended. Holdfast cannot see work that ignores the cancellation, such as that of
  *       {@code Mono.fromFuture}, or the commit of another bean's transaction. For that work, return a future.
- *   <li>Cancelling a future withdraws the wait. It cannot stop work that has begun, which therefore keeps its lock.
+ *   <li>Cancelling the returned future withdraws the wait. It cannot stop work that has begun, which keeps its lock.
  *   <li>With {@code @Async}, the executor's thread waits for the lock, calls the method, and waits for its future.
  *   <li>A writable transaction of the method, or of its caller, can have no guard. It is refused unless the method has
  *       {@link #lockOnly}. The lock then ends after the commit of the method's own transaction.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 package holdfast.spring;
 
-import holdfast.internal.base.WaitFuture;
+import holdfast.internal.base.Futures;
 import java.lang.reflect.Method;
 import java.time.Duration;
 import java.util.function.Supplier;
@@ -17,7 +17,7 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
 /** Locks, calls a reactive method and releases, for each subscription. This class needs Reactor. */
-record LockedPublisher(AsyncAdvice advice, Supplier<AsyncCall> calls, WaitFuture.Outcome<Object> method) {
+record LockedPublisher(AsyncAdvice advice, Supplier<AsyncCall> calls, Futures.Outcome<Object> method) {
     private static final Duration POLL = Duration.ofMillis(5);
     /** A transaction whose beginning crosses the cancellation may never show its end. */
     private static final Duration COMMIT_PATIENCE = Duration.ofSeconds(30);

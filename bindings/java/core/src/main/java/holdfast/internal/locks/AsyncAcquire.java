@@ -2,10 +2,10 @@
 package holdfast.internal.locks;
 
 import holdfast.internal.agent.Agent;
-import holdfast.internal.base.WaitFuture;
 import holdfast.internal.base.Work;
 import holdfast.internal.locks.Acquisition.Attempt;
 import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 
@@ -13,12 +13,13 @@ import java.util.function.Consumer;
 final class AsyncAcquire {
     private final StoreClient store;
     private final Acquisition acquisition;
-    private final WaitFuture<?> future;
+    private final CompletableFuture<?> future;
     private final Consumer<GrantState> onGrant;
     private final CountedAcquire counted;
 
     /** The action gets the grant on a callback's thread. It must release the grant if the future has ended by then. */
-    AsyncAcquire(StoreClient store, Acquisition acquisition, WaitFuture<?> future, Consumer<GrantState> onGrant) {
+    AsyncAcquire(
+            StoreClient store, Acquisition acquisition, CompletableFuture<?> future, Consumer<GrantState> onGrant) {
         this.store = store;
         this.acquisition = acquisition;
         this.future = future;
@@ -51,20 +52,20 @@ final class AsyncAcquire {
 
     private GrantState connectAndSend() throws InterruptedException {
         requireWanted();
-        Agent agent = acquisition.connect(future::isGivenUp);
+        Agent agent = acquisition.connect(future::isDone);
         requireWanted();
         return send(agent);
     }
 
     private void requireWanted() {
-        if (future.isGivenUp()) throw new CancellationException();
+        if (future.isDone()) throw new CancellationException();
     }
 
     /** The attempt belongs to whichever comes first, its reply or the end of the future. */
     private GrantState send(Agent agent) {
         Attempt attempt = acquisition.send(agent);
         AtomicBoolean isTaken = new AtomicBoolean();
-        future.onEnd(() -> {
+        future.whenComplete((_, _) -> {
             if (isTaken.getAndSet(true)) return;
             attempt.withdraw();
             fail(new CancellationException());

@@ -215,14 +215,10 @@ public final class GrantState implements AutoCloseable {
         if (outcome.is("HF_LOST") && !isGuarded) outcome.requireOk("");
     }
 
-    boolean isClosed() {
-        return isClosed.get();
-    }
-
-    /** Releases a grant that the application has never got, or has dropped. */
-    CompletableFuture<Reply> discard() {
+    /** Releases a grant that the application has never got. */
+    void discard() {
         hasNoPlainWrites = true;
-        return endAsync(null);
+        endAsync(null);
     }
 
     Reply makeFirm() {

@@ -2,8 +2,8 @@
 package holdfast.internal.locks;
 
 import holdfast.HoldfastException;
+import holdfast.internal.base.Futures;
 import holdfast.internal.base.Utf8;
-import holdfast.internal.base.WaitFuture;
 import holdfast.internal.base.Work;
 import holdfast.internal.jdbc.OpenTransaction;
 import holdfast.internal.jdbc.WriteWatch;
@@ -50,10 +50,10 @@ public record Once<T>(StoreClient store, String name, Encoding<T> codec, Map<Str
         } catch (HoldfastException e) {
             return CompletableFuture.failedFuture(e);
         }
-        WaitFuture<T> future = new WaitFuture<>();
+        CompletableFuture<T> future = new CompletableFuture<>();
         store.begin("once", List.of(name), options, future, grant -> {
-            if (grant.reply.is("HF_DONE")) future.completeWith(() -> decode(grant.reply.text("result")));
-            else if (future.beginWork()) beginWork(work, grant, future);
+            if (grant.reply.is("HF_DONE")) Futures.completeWith(future, () -> decode(grant.reply.text("result")));
+            else if (!future.isDone()) beginWork(work, grant, future);
             else grant.discard();
         });
         return future;
@@ -61,17 +61,17 @@ public record Once<T>(StoreClient store, String name, Encoding<T> codec, Map<Str
 
     /** The work may end on any thread, such as an event loop, which must not wait for the mark. */
     private void beginWork(
-            Function<GrantState, ? extends CompletionStage<T>> work, GrantState grant, WaitFuture<T> future) {
+            Function<GrantState, ? extends CompletionStage<T>> work, GrantState grant, CompletableFuture<T> future) {
         CompletableFuture.completedFuture(grant)
                 .thenCompose(held -> Objects.requireNonNull(work.apply(held), "the work has returned no stage"))
                 .whenCompleteAsync(
-                        (result, error) -> future.completeWith(() -> endWork(grant, result, error)),
+                        (result, error) -> Futures.completeWith(future, () -> endWork(grant, result, error)),
                         store.agents.callbacks);
     }
 
     private T endWork(GrantState grant, T result, Throwable error) throws Throwable {
         try (grant) { // it releases, and adds a loss to the error
-            if (error != null) throw WaitFuture.unwrap(error);
+            if (error != null) throw Futures.unwrap(error);
             return markDone(grant, result);
         }
     }

@@ -6,9 +6,7 @@ import holdfast.HoldfastException;
 import holdfast.internal.agent.Agents;
 import holdfast.internal.agent.Reply;
 import holdfast.internal.base.Interrupts;
-import holdfast.internal.base.Moment;
 import holdfast.internal.base.Note;
-import holdfast.internal.base.WaitFuture;
 import holdfast.internal.counts.GrantWatch;
 import holdfast.internal.counts.Tally;
 import holdfast.internal.jdbc.Database;
@@ -133,22 +131,17 @@ public final class StoreClient {
         if (request.get("every") instanceof String every && !request.containsKey("zone")) HostZone.check(every);
     }
 
-    /** Returns the future of a grant in the form that the application gets. No thread has taken that grant. */
+    /**
+     * Returns the future of a grant in the form that the application gets. No thread has taken that grant. Once the
+     * future has it, only the application can end it, since work may rely on a lock whose grant is unreachable.
+     */
     public <T> CompletableFuture<T> acquireAsync(
             String op, Collection<String> names, Map<String, Object> options, Function<GrantState, T> face) {
-        GrantFuture<T> future = new GrantFuture<>();
-        Moment called = Moment.now();
-        Consumer<GrantState> offer = grant -> future.offer(grant, face.apply(grant));
+        CompletableFuture<T> future = new CompletableFuture<>();
         begin(op, names, options, future, grant -> {
-            if (!future.isDeserted()) offer.accept(grant);
-            else if (future.giveBack(grant)) begin(op, grant.names, waitLeft(options, called), future, offer);
+            if (!future.complete(face.apply(grant))) grant.discard();
         });
         return future;
-    }
-
-    private static Map<String, Object> waitLeft(Map<String, Object> options, Moment called) {
-        options.computeIfPresent("wait", (_, wait) -> Math.max((Long) wait - called.elapsed(), 0));
-        return options;
     }
 
     /** Begins a wait that the future's end withdraws, and whose failure goes to that future. */
@@ -156,7 +149,7 @@ public final class StoreClient {
             String op,
             Collection<String> names,
             Map<String, Object> options,
-            WaitFuture<?> future,
+            CompletableFuture<?> future,
             Consumer<GrantState> onGrant) {
         try {
             if (op.equals("once")) checkOnce(names, options);
