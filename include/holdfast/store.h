@@ -327,7 +327,7 @@ typedef struct hf_check_part {
 /* A tagged union: only the part that `verb` selects may be read or written. A detach and an attach have no part. */
 struct hf_request {
     enum hf_verb verb;
-    union {
+    __extension__ union {         /* C99 has no union without a name */
         hf_attempt_part attempt;  /* HF_VERB_ATTEMPT */
         hf_release_part release;  /* HF_VERB_RELEASE */
         hf_renew_part   renew;    /* HF_VERB_RENEW */
