@@ -25,10 +25,11 @@ SELECT ARRAY(SELECT unnest('{holdfast_done,holdfast_guards}'::name[]) AS name
 INTO missing, was_installed, is_afresh, receipt;
 
 -- Nothing is to do if this revision or a later one was installed, and is unchanged. Drizzle drops sequences that it does not
--- know. Only shared names need holdfast_turn, so its loss must not fail the installation of an account that cannot mend it.
+-- know, and a dump may lack their rights. Locks work without holdfast_turn, so an account that cannot mend it goes on.
 IF missing = '{}' AND NOT is_afresh AND receipt IS NOT NULL THEN
     IF receipt[2] = holdfast_schema_digest(here) AND receipt[1]::int >= revision AND (
-        SELECT bool_or(relname = 'holdfast_turn' OR NOT pg_has_role(relowner, 'USAGE'))
+        SELECT bool_or(NOT pg_has_role(relowner, 'USAGE') OR CASE relkind WHEN 'S' THEN
+                       has_sequence_privilege('public', oid, 'SELECT') AND has_sequence_privilege('public', oid, 'UPDATE') ELSE false END)
         FROM pg_class WHERE relname IN ('holdfast_turn', 'holdfast_guards') AND relnamespace = here
     ) THEN
         RETURN;
@@ -416,6 +417,9 @@ BEGIN
                     RETURN false;
                 ELSIF NOT pg_try_advisory_xact_lock(name_key) THEN
                     PERFORM holdfast_await_name(name_key, mine);
+                    IF current_setting('transaction_isolation') <> 'read committed' THEN
+                        PERFORM holdfast_keep_turn(split_part(mine, '-', 2));
+                    END IF;
                 END IF;
             EXCEPTION WHEN insufficient_privilege THEN -- as for pg_locks; the caller then waits for the row
                 PERFORM holdfast_go_unannounced(), holdfast_pass_unwatched(name_key, mine);
@@ -837,8 +841,8 @@ END $$;
 -- A writer above READ COMMITTED has its snapshot before it waits, so the readers for which it waits refuse it. It then reserves
 -- the turn, and new readers give way to its next attempt: see src/transaction/shared-locks.md. No lock depends on the turn.
 --
--- Only a sequence keeps a value through a rollback. Its low 32 bits stand for the names, the next 16 for the writer's process,
--- and the highest 15 for the time. 0 means that nobody has the turn.
+-- Only a sequence keeps a value through a rollback. Its low 48 bits stand for the reserved names, and the highest 15 for the
+-- time of the last reservation.
 CREATE SEQUENCE IF NOT EXISTS holdfast_turn MINVALUE 0;
 GRANT SELECT, UPDATE ON SEQUENCE holdfast_turn TO PUBLIC;
 
@@ -847,53 +851,112 @@ CREATE OR REPLACE FUNCTION holdfast_turn_time() RETURNS bigint LANGUAGE sql AS $
     SELECT (10 * date_part('epoch', clock_timestamp()))::bigint & 32767
 $$;
 
--- The three bits that stand for a name. A reader whose name has the same bits by chance only pauses.
-CREATE OR REPLACE FUNCTION holdfast_turn_bits(digest text) RETURNS bigint LANGUAGE sql IMMUTABLE AS $$
-    SELECT bit_or(1::bigint << (byte & 31)) FROM generate_series(0, 2) place, get_byte(decode(left(digest, 6), 'hex'), place) byte
+-- The bit that stands for a name. Names that have the same bit by chance share their turn.
+CREATE OR REPLACE FUNCTION holdfast_turn_bit(digest text) RETURNS bigint LANGUAGE sql IMMUTABLE AS $$
+    SELECT 1::bigint << (('x' || left(digest, 6))::bit(24)::int % 48)
 $$;
+
+-- The bits of the names in a value of the sequence. They last for a second.
+CREATE OR REPLACE FUNCTION holdfast_turn_names(turn bigint) RETURNS bigint LANGUAGE sql AS $$
+    SELECT CASE WHEN (holdfast_turn_time() - (turn >> 48)) & 32767 <= 10 THEN turn & ((1::bigint << 48) - 1) ELSE 0 END
+$$;
+
+-- The sequence's value, or 0 if it was dropped or may not be read. During a change, all names count as reserved. A sequence
+-- can only be scanned, and without enable_seqscan the server would find that so costly that it compiles the query.
+CREATE OR REPLACE FUNCTION holdfast_read_turn() RETURNS bigint LANGUAGE plpgsql SET enable_seqscan = on AS $$
+BEGIN
+    IF has_sequence_privilege(to_regclass('holdfast_turn'), 'SELECT') THEN
+        RETURN (SELECT last_value | CASE WHEN is_called THEN (1::bigint << 48) - 1 ELSE 0 END FROM holdfast_turn);
+    END IF;
+    RETURN 0;
+END $$;
+
+-- Adds and removes the bits of names. An advisory lock makes that atomic, and the rollback frees it. The first setval leaves
+-- the session's own bits in its currval, which the second does not touch.
+CREATE OR REPLACE FUNCTION holdfast_change_turn(added bigint, removed bigint) RETURNS void LANGUAGE plpgsql SET lock_timeout = '1s' AS $$
+DECLARE
+    turn  bigint;
+    names bigint;
+    since bigint;
+BEGIN
+    IF NOT has_table_privilege('holdfast_guards', 'UPDATE') THEN -- PostgREST lets anybody call this function
+        RETURN;
+    END IF;
+    PERFORM pg_advisory_xact_lock(hashtext('holdfast_turn'), 0);
+    turn := holdfast_read_turn();
+    since := CASE added WHEN 0 THEN turn >> 48 ELSE holdfast_turn_time() END;
+    -- Each reservation renews all others. So they start afresh every 3.2 seconds, which drops those of writers that have left.
+    names := CASE WHEN since >> 5 = turn >> 53 THEN holdfast_turn_names(turn) & ~removed ELSE 0 END | added;
+    PERFORM setval('holdfast_turn', (since << 48) | added), setval('holdfast_turn', CASE names WHEN 0 THEN 0 ELSE (since << 48) | names END, false);
+    RAISE raise_exception;
+EXCEPTION WHEN raise_exception OR lock_not_available OR undefined_table OR insufficient_privilege THEN
+    RETURN;
+END $$;
 
 -- Adds a name that has had readers to those that this transaction writes, and returns the bits of them all.
 CREATE OR REPLACE FUNCTION holdfast_want_turn(digest text) RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
     earlier bigint := coalesce(nullif(current_setting('holdfast.wanted', true), '')::bigint, 0);
 BEGIN
-    RETURN set_config('holdfast.wanted', (earlier | holdfast_turn_bits(digest))::text, true);
+    RETURN set_config('holdfast.wanted', (earlier | holdfast_turn_bit(digest))::text, true);
 END $$;
 
 -- The turn covers the transaction's earlier names too, or its attempts could fail at each name by turns.
 CREATE OR REPLACE FUNCTION holdfast_reserve_turn(digest text) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
-    PERFORM setval('holdfast_turn', (holdfast_turn_time() << 48) | ((pg_backend_pid() & 65535)::bigint << 32) | holdfast_want_turn(digest))
-    WHERE has_table_privilege('holdfast_guards', 'UPDATE'); -- PostgREST lets anybody call this function
+    PERFORM holdfast_change_turn(holdfast_want_turn(digest), 0);
 END $$;
 
--- Ends the turn once a writer has all its names. Readers then queue behind its locks. A sequence can only be scanned,
--- and without enable_seqscan the server would find that so costly that it compiles the query.
-CREATE OR REPLACE FUNCTION holdfast_use_turn(digest text) RETURNS void LANGUAGE plpgsql SET enable_seqscan = on AS $$
+-- Reserves the turn of a writer that has waited, if the name has had readers. Another writer may have ended the turn, and
+-- the name's row is about to refuse this one. The marker is probed as in holdfast_check_readers.
+CREATE OR REPLACE FUNCTION holdfast_keep_turn(digest text) RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+    has_marker boolean := true;
+BEGIN
+    INSERT INTO holdfast_guards VALUES (digest || ':', '', now()) ON CONFLICT DO NOTHING;
+    has_marker := NOT FOUND;
+    RAISE raise_exception;
+EXCEPTION WHEN raise_exception OR serialization_failure OR lock_not_available THEN
+    PERFORM holdfast_reserve_turn(digest) WHERE has_marker;
+END $$;
+
+-- Ends the turn for a name that a writer has got. Readers then queue behind its lock.
+CREATE OR REPLACE FUNCTION holdfast_use_turn(digest text) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
     taken bigint := holdfast_want_turn(digest);
 BEGIN
-    PERFORM setval('holdfast_turn', 0) FROM holdfast_turn WHERE last_value <> 0 AND last_value & 4294967295 & ~taken = 0;
+    IF holdfast_read_turn() & taken <> 0 THEN
+        PERFORM holdfast_change_turn(0, holdfast_turn_bit(digest));
+    END IF;
 END $$;
 
--- Whether another process has the turn for one of these names. A turn lasts for a second. The writer's own process passes, so
--- that a reader can upgrade, and so that paused readers cannot keep the last connection of a pool from the writer.
-CREATE OR REPLACE FUNCTION holdfast_is_reserved(digests text[]) RETURNS boolean LANGUAGE plpgsql SET enable_seqscan = on AS $$
+-- The bits of the names that this session has reserved.
+CREATE OR REPLACE FUNCTION holdfast_own_turn() RETURNS bigint LANGUAGE plpgsql AS $$
+BEGIN
+    RETURN holdfast_turn_names(currval('holdfast_turn'));
+EXCEPTION WHEN object_not_in_prerequisite_state THEN
+    RETURN 0;
+END $$;
+
+-- Whether one of these names is reserved. The writer's own session passes, so that a reader can upgrade, and so that paused
+-- readers cannot keep the last connection of a pool from the writer.
+CREATE OR REPLACE FUNCTION holdfast_is_reserved(digests text[]) RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
-    turn bigint := (SELECT last_value FROM holdfast_turn);
+    turn  bigint := holdfast_read_turn();
+    names bigint;
 BEGIN
     IF turn = 0 THEN
         RETURN false;
-    ELSIF (holdfast_turn_time() - (turn >> 48)) & 32767 > 10 THEN
-        PERFORM setval('holdfast_turn', 0);
+    ELSIF holdfast_turn_names(turn) = 0 THEN
+        PERFORM holdfast_change_turn(0, 0); -- or the turn would return when its time wraps around
         RETURN false;
     END IF;
-    RETURN (turn >> 32) & 65535 <> pg_backend_pid() & 65535
-        AND EXISTS (SELECT FROM unnest(digests) digest WHERE holdfast_turn_bits(digest) & ~turn = 0);
+    names := turn & (SELECT bit_or(holdfast_turn_bit(digest)) FROM unnest(digests) digest);
+    RETURN CASE WHEN names <> 0 THEN names & ~holdfast_own_turn() <> 0 ELSE false END;
 END $$;
 
 -- Waits for the end of the turn, and returns false if the time is up first. The reader then goes ahead, because the
--- writer may never come.
+-- writer may never come, and because other writers may follow it.
 CREATE OR REPLACE FUNCTION holdfast_give_way(digests text[], wait_ms bigint) RETURNS boolean LANGUAGE plpgsql SET lock_timeout = 0 AS $$
 DECLARE
     deadline timestamptz := clock_timestamp() + holdfast_limit_wait(wait_ms)::interval;
@@ -906,8 +969,9 @@ BEGIN
 END $$;
 
 -- An account that was granted the older routines one by one must not need these. They run with their caller's rights.
-GRANT EXECUTE ON FUNCTION holdfast_turn_time, holdfast_turn_bits, holdfast_want_turn, holdfast_reserve_turn, holdfast_use_turn,
-    holdfast_is_reserved, holdfast_give_way TO PUBLIC;
+GRANT EXECUTE ON FUNCTION holdfast_turn_time, holdfast_turn_bit, holdfast_turn_names, holdfast_read_turn, holdfast_change_turn,
+    holdfast_want_turn, holdfast_reserve_turn, holdfast_keep_turn, holdfast_use_turn, holdfast_own_turn, holdfast_is_reserved,
+    holdfast_give_way TO PUBLIC;
 
 -- Shared transaction locks: see src/transaction/shared-locks.md. The rows that readers leave in holdfast_guards are named
 -- after the digest: 'DIGEST:SLOT' is a trace, and 'DIGEST:' is the marker, which says that the name may have traces.
@@ -1081,6 +1145,7 @@ DECLARE
     to_write text[] := string_to_array(replace(digests, '-', ''), ',');
     to_read  text[] := string_to_array(shared, ',');
     polite   boolean := true;
+    until_ms bigint; -- a reader gives way for a second in all
     done     text;
 BEGIN
     IF (wait_ms >= 0 AND digests <> '' AND shared <> '' AND list COLLATE "C" !~ '[^0-9a-f,]'
@@ -1089,7 +1154,8 @@ BEGIN
     END IF;
     to_read := ARRAY(SELECT unnest(to_read) || ':' EXCEPT SELECT unnest(to_write) || ':'); -- a name in both lists is exclusive
     WHILE NOT holdfast_share_rows(to_write, to_read, wait_ms - holdfast_ms_since(began), polite) LOOP
-        polite := holdfast_give_way(to_read, greatest(wait_ms, 100) - holdfast_ms_since(began));
+        until_ms := coalesce(until_ms, least(greatest(wait_ms, 100), holdfast_ms_since(began) + 1000));
+        polite := holdfast_give_way(to_read, until_ms - holdfast_ms_since(began));
     END LOOP;
     IF tag <> '-' THEN
         done := set_config('holdfast.works', concat(current_setting('holdfast.works', true), '[', tag, ']'), true);
@@ -1673,16 +1739,17 @@ CREATE OR REPLACE FUNCTION holdfast_schema_digest(place oid) RETURNS text LANGUA
         -- The routines of this schema and of earlier ones. A user may have others with the same prefix.
         SELECT 'holdfast_' || unnest('{
             add_check, add_checks, alone_at, announce, at_commit, await_blockers, await_name, before_commit,
-            begin_shared, begin_work, blocks_others, broken, bypass, check_commit, check_readers, check_rule, close,
-            close_mark, complete, create_check, create_checks, digests_of, earlier_holder, end_if_silent, end_work,
-            fence_base, give_way, go_unannounced, guard, has_columns, has_older_checks, has_read, has_room, has_row,
-            has_unannounced, is_own, is_recent, is_reserved, join, keep_alive, leave_trace, limit_wait, lock, lock_of,
-            lock_rows, lock_shared, lock_tables, lock_until, locks_for, mark_name, mark_shared, may_update,
-            may_update_in, may_write, may_write_in, ms_since, note_bound_pass, note_pass, note_passes, once, open,
-            open_mark, pass_unannounced, pass_unwatched, prepare_first_rule, probes, protect, protect_bound, protected,
-            prune, record_rule, refuse, reserve_turn, schema_digest, set_note_triggers, set_rule, share, share_row,
-            share_rows, silence, slots, sweep, take_over, take_rows, take_until, try_once, try_shared, try_slot,
-            try_work, turn_bits, turn_time, unannounced_key, unguarded, use_turn, want_turn
+            begin_shared, begin_work, blocks_others, broken, bypass, change_turn, check_commit, check_readers,
+            check_rule, close, close_mark, complete, create_check, create_checks, digests_of, earlier_holder,
+            end_if_silent, end_work, fence_base, give_way, go_unannounced, guard, has_columns, has_older_checks,
+            has_read, has_room, has_row, has_unannounced, is_own, is_recent, is_reserved, join, keep_alive, keep_turn,
+            leave_trace, limit_wait, lock, lock_of, lock_rows, lock_shared, lock_tables, lock_until, locks_for,
+            mark_name, mark_shared, may_update, may_update_in, may_write, may_write_in, ms_since, note_bound_pass,
+            note_pass, note_passes, once, open, open_mark, own_turn, pass_unannounced, pass_unwatched,
+            prepare_first_rule, probes, protect, protect_bound, protected, prune, read_turn, record_rule, refuse,
+            reserve_turn, schema_digest, set_note_triggers, set_rule, share, share_row, share_rows, silence, slots,
+            sweep, take_over, take_rows, take_until, try_once, try_shared, try_slot, try_work, turn_bit, turn_names,
+            turn_time, unannounced_key, unguarded, use_turn, want_turn
         }'::text[])
     )), triggers AS (SELECT proname FROM pg_trigger JOIN routines ON routines.oid = tgfoid)
     SELECT encode(sha256(convert_to(concat(

@@ -19,6 +19,13 @@ WHERE fault IS NOT NULL
 SELECT 'danger', format('the trigger %s of %s is disabled', tgname, tgrelid::regclass), 'enable it with ALTER TABLE'
 FROM pg_trigger
 WHERE tgrelid IN ('holdfast_guards'::regclass, 'holdfast_done'::regclass) AND starts_with(tgname, 'holdfast_') AND tgenabled IN ('D', 'R')
+---- schema
+SELECT 'note', 'the sequence holdfast_turn is missing, so the readers of a shared lock can starve a writer', 'install the schema again as its owner'
+WHERE to_regclass('holdfast_turn') IS NULL AND to_regproc('holdfast_read_turn') IS NOT NULL
+---- rights
+SELECT 'note', format('%s lacks %s on the sequence holdfast_turn, so the readers of a shared lock can starve a writer', current_user, string_agg(privilege, ', ')),
+       'grant that, or install the schema again as its owner'
+FROM unnest('{SELECT,UPDATE}'::text[]) privilege WHERE NOT has_sequence_privilege(to_regclass('holdfast_turn'), privilege) HAVING count(*) > 0
 ---- rights
 -- The trial names only the first right that it misses. It also meets no refusal, and writes to no protected table.
 SELECT 'danger', current_user || ' lacks ' || array_to_string((array_agg(needed))[1:6], ', ')

@@ -14,10 +14,10 @@ from contextlib import ExitStack, closing, contextmanager
 import pytest
 from database import Session, blocked
 from protection import DEPOSIT, IS_MYSQL, OWN_LOCK, protect
-from support import refused, stamp
+from support import eventually, refused, stamp
 from test_install import only
 from test_lock import NAME, digest, hold, lock, locked
-from test_take_over import LONG_MS, TIMEOUT, VERB
+from test_take_over import LONG_MS, TIMEOUT, VERB, without_pooler
 
 RETRY = "LK008|[Dd]eadlock|could not serialize"
 SNAPSHOT_LEVELS = ["REPEATABLE READ"] if IS_MYSQL else ["REPEATABLE READ", "SERIALIZABLE"]
@@ -192,6 +192,75 @@ def test_steady_readers_do_not_starve_a_writer(
     with steady_readers(connect, NAME, "other"):
         for _ in range(2):
             commit_with_retries(new, level, writer)
+
+
+def test_steady_readers_do_not_starve_several_writers(connect: Connect) -> None:
+    names = [f"event:{number}" for number in range(4)]
+    with steady_readers(connect, *names), ThreadPoolExecutor(8) as pool:
+        writers = [
+            pool.submit(commit_with_retries, connect(), "REPEATABLE READ", lambda writer, name=name: lock(writer, name))
+            for name in names * 2
+        ]
+        for writer in writers:
+            writer.result(300)
+
+
+def miss_reader(writer: Session, reader: Session, name: str) -> None:
+    open_snapshot(writer)
+    use_once(reader, name)
+
+
+def expect_refusal(writer: Session, name: str) -> None:
+    with refused("LK008"):
+        lock(writer, name)
+    writer.rollback()
+
+
+@pytest.fixture
+def stopped_clock(new: Session) -> Iterator[None]:
+    """No turn expires, however slow the machine is."""
+    new("SELECT setval('holdfast_turn', 0, false)")
+    definition = new("SELECT pg_get_functiondef('holdfast_turn_time'::regproc)")[0][0]
+    new("CREATE OR REPLACE FUNCTION holdfast_turn_time() RETURNS bigint LANGUAGE sql AS 'SELECT 1::bigint'")
+    yield
+    new.rollback()
+    new(definition)
+
+
+def reserved(session: Session, *names: str) -> list[str]:
+    return [name for name in names if session("SELECT holdfast_is_reserved(?)", [digest(name)])[0][0]]
+
+
+@only("postgresql")
+@without_pooler
+@pytest.mark.usefixtures("stopped_clock")
+def test_each_refused_writer_keeps_its_turn_until_it_passes(connect: Connect, old: Session) -> None:
+    names = list("abcdef")
+    writers = [connect() for _ in names]
+    use_once(old, *names)
+    for writer, name in zip(writers, names, strict=True):
+        miss_reader(writer, old, name)
+    with ThreadPoolExecutor(len(names)) as pool:
+        list(pool.map(expect_refusal, writers, names))
+    for place, writer in enumerate(writers):
+        assert reserved(old, *names) == names[place:]
+        writer.transact("lock", names[place], 0, level="REPEATABLE READ")
+    assert not reserved(old, *names)
+
+
+@only("postgresql")
+@without_pooler
+@pytest.mark.usefixtures("stopped_clock")
+def test_a_writer_that_has_waited_for_another_gets_the_next_turn(connect: Connect, old: Session, new: Session) -> None:
+    use_once(old, NAME)
+    hold(old, NAME)
+    open_snapshot(new)
+    waiting = blocked(lambda: expect_refusal(new, NAME))
+    eventually(lambda: old.count("pg_locks WHERE NOT granted"))
+    old("COMMIT")
+    waiting.result(60)
+    assert reserved(old, NAME)
+    use_once(connect(), NAME)  # a turn that never ends only delays a reader
 
 
 @only("postgresql")

@@ -10,10 +10,11 @@ SELECT ARRAY(SELECT unnest('{holdfast_done,holdfast_guards}'::name[]) AS name
 INTO missing, was_installed, is_afresh, receipt;
 
 -- Nothing is to do if this revision or a later one was installed, and is unchanged. Drizzle drops sequences that it does not
--- know. Only shared names need holdfast_turn, so its loss must not fail the installation of an account that cannot mend it.
+-- know, and a dump may lack their rights. Locks work without holdfast_turn, so an account that cannot mend it goes on.
 IF missing = '{}' AND NOT is_afresh AND receipt IS NOT NULL THEN
     IF receipt[2] = holdfast_schema_digest(here) AND receipt[1]::int >= revision AND (
-        SELECT bool_or(relname = 'holdfast_turn' OR NOT pg_has_role(relowner, 'USAGE'))
+        SELECT bool_or(NOT pg_has_role(relowner, 'USAGE') OR CASE relkind WHEN 'S' THEN
+                       has_sequence_privilege('public', oid, 'SELECT') AND has_sequence_privilege('public', oid, 'UPDATE') ELSE false END)
         FROM pg_class WHERE relname IN ('holdfast_turn', 'holdfast_guards') AND relnamespace = here
     ) THEN
         RETURN;

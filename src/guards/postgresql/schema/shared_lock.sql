@@ -170,6 +170,7 @@ DECLARE
     to_write text[] := string_to_array(replace(digests, '-', ''), ',');
     to_read  text[] := string_to_array(shared, ',');
     polite   boolean := true;
+    until_ms bigint; -- a reader gives way for a second in all
     done     text;
 BEGIN
     IF (wait_ms >= 0 AND digests <> '' AND shared <> '' AND list COLLATE "C" !~ '[^0-9a-f,]'
@@ -178,7 +179,8 @@ BEGIN
     END IF;
     to_read := ARRAY(SELECT unnest(to_read) || ':' EXCEPT SELECT unnest(to_write) || ':'); -- a name in both lists is exclusive
     WHILE NOT holdfast_share_rows(to_write, to_read, wait_ms - holdfast_ms_since(began), polite) LOOP
-        polite := holdfast_give_way(to_read, greatest(wait_ms, 100) - holdfast_ms_since(began));
+        until_ms := coalesce(until_ms, least(greatest(wait_ms, 100), holdfast_ms_since(began) + 1000));
+        polite := holdfast_give_way(to_read, until_ms - holdfast_ms_since(began));
     END LOOP;
     IF tag <> '-' THEN
         done := set_config('holdfast.works', concat(current_setting('holdfast.works', true), '[', tag, ']'), true);

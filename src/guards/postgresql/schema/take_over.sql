@@ -185,6 +185,9 @@ BEGIN
                     RETURN false;
                 ELSIF NOT pg_try_advisory_xact_lock(name_key) THEN
                     PERFORM holdfast_await_name(name_key, mine);
+                    IF current_setting('transaction_isolation') <> 'read committed' THEN
+                        PERFORM holdfast_keep_turn(split_part(mine, '-', 2));
+                    END IF;
                 END IF;
             EXCEPTION WHEN insufficient_privilege THEN -- as for pg_locks; the caller then waits for the row
                 PERFORM holdfast_go_unannounced(), holdfast_pass_unwatched(name_key, mine);
