@@ -24,6 +24,7 @@ FAULTS = ["KILL QUERY {}", "KILL {}"]
 if not IS_MYSQL:
     FAULTS = ["SELECT pg_cancel_backend({})", "SELECT pg_terminate_backend({})"]
 EXPECTED = RETRY + "|cancel|interrupted|terminating|closed|crashed|Lost connection|gone away|was killed"
+EXPECTED += "|zero rows fetched"  # MariaDB skips the handler of a cursor's end if the statement is killed just then
 
 
 class Entry(NamedTuple):
