@@ -418,21 +418,15 @@ static void a_missing_right_is_refused_before_the_work(void **state)
     must_close(client);
 }
 
-static bool expect_nothing_on_marks(const hf_finding *finding, void *)
-{
-    assert_string_not_equal(finding->topic, "marks");
-    return true;
-}
-
 static void a_check_does_not_approve_rights_that_it_could_not_try(void **)
 {
     hf_client *client = open_via_proxy();
 
     complete_name(client, "checked", nullptr);
     proxy_add(relay, &(proxy_rule){.way = PROXY_UP, .what = PROXY_CUT, .match = "FROM holdfast_mark WHERE FALSE"});
-    int status = hf_check(client, expect_nothing_on_marks, nullptr, nullptr);
+    const char *finding = db_doctor(client, "marks");
     proxy_clear(relay);
-    assert_status(HF_EUNREACHABLE, status);
+    assert_non_null(strstr(finding, "could not be tried"));
     must_close(client);
 }
 

@@ -82,13 +82,17 @@ void hf__db_check_marks(hf__db_check *check)
                    check->db->base.ops->scheme);
         return;
     }
-    /* A read-only server rejects this too, and has a finding of its own. */
-    hf__db_check_query(check, check->db->driver->dialect->statements[HF__DB_PROVE_RIGHTS], none, sizeof none);
+    /* A read-only server rejects this too, and has a finding of its own. So a failure does not end the check. */
+    int status = hf__db_query(check->db, check->conn, check->db->driver->dialect->statements[HF__DB_PROVE_RIGHTS], none,
+                              sizeof none, check->request->deadline_us, nullptr);
     if (hf__db_marks_unavailable(check->conn))
         hf__report(
             &check->findings, HF_NOTABLE, "marks",
             "%s in the table; `once` is refused without INSERT, UPDATE and DELETE on holdfast_mark and holdfast_claim",
             count);
-    else if (check->status == HF_OK)
+    else if (status != HF_OK)
+        hf__report(&check->findings, HF_NOTABLE, "marks",
+                   "%s in the table; the right to write them could not be tried, so check again later", count);
+    else
         hf__report(&check->findings, HF_FINE, "marks", "%s in the table", count);
 }
