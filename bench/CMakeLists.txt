@@ -20,6 +20,7 @@ endif()
 
 add_executable(release_pairs release/pairs.c)
 target_link_libraries(release_pairs PRIVATE Holdfast::holdfast)
+target_link_options(release_pairs PRIVATE LINKER:--enable-new-dtags) # lets LD_LIBRARY_PATH choose a release
 
 # features/build links this driver against the checkout that is measured. Here it is only compiled, and so checked.
 if(MARIADB_FOUND AND POSTGRES_FOUND)
