@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * A release only wakes the first waiter, whose own attempt gets the whole lease (contract 21). The argument is the
+ * A release only wakes the first waiter, whose own attempt gets the whole lease. The argument is the
  * layout, or "cluster".
  *
  * All leases are so long that no waiter retries on its own timer during a test.
