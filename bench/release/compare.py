@@ -20,7 +20,7 @@ from measure import Server, count, started, time_round
 from subjects import AgentPairs, LanguagePairs, Pairs, Subject, Transactions, Version
 
 ROOT = Path(__file__).resolve().parents[2]
-LAST_RELEASE = "4b9d03d4"
+LAST_RELEASE = (ROOT / "tests/compat/released/commit").read_text().strip()
 STORES = ["sqlite", "redis", "redlock", "postgresql", "pgbouncer", "mysql", "etcd", "zookeeper"]
 LANGUAGES = ["go", "node", "java", "python"]
 WORKERS = ["c/libpq", "c/libmariadb", "go/sql", "java/datasource", "node/pg", "node/mysql2", "python/dbapi"]

@@ -2,8 +2,8 @@
 """Runs 50 daily jobs on three hosts through a month, and compares `holdfast jobs` with the jobs' own log.
 
 The real command runs on SQLite with a shifted clock. The month has a change to daylight saving time, failures, kills,
-and a host that is off for three days. Another host runs the last release for a week. Every fifth job waits for the
-three before it. `jobs` is checked in every hour, and some histories every day.
+and a host that is off for three days. Another host runs a release that keeps no history for a week. Every fifth job
+waits for the three before it. `jobs` is checked in every hour, and some histories every day.
 """
 
 import argparse
@@ -159,7 +159,7 @@ class Month:
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("build", type=Path)
-    parser.add_argument("released", help="the command of the last release")
+    parser.add_argument("released", help="the command of a release up to 0.3")
     parser.add_argument("--days", type=int, default=31)
     parser.add_argument("--jobs", type=int, default=50)
     parser.add_argument("--seed", type=int, default=1)

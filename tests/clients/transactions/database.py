@@ -15,7 +15,7 @@ from proxy import PATIENCE
 
 SERVERS = ("postgresql", "mariadb", "mysql")
 ROOT = Path(__file__).resolve().parents[3]
-LAST_RELEASE = "4b9d03d4"
+LAST_RELEASE = (ROOT / "tests/compat/released/commit").read_text().strip()
 
 
 @contextlib.contextmanager

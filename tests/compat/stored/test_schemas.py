@@ -15,6 +15,7 @@ from releases import has, number, releases, script
 from support import HOLDFAST, eventually, output, refused, stamp
 from test_bound_rules import DEPOSIT_OF_OWN, check_binding, tenant
 from test_install import new_database, only, start_afresh
+from test_lock import locked
 from test_scopes import Scope, done
 from test_shared import RETRY, read, use_once
 from test_take_over import TIMEOUT, enter, take_over
@@ -266,7 +267,20 @@ def test_an_open_transaction_leaves_the_rule_as_it_was(release, obstacle, tmp_pa
 
 
 @only("postgresql")
-def test_a_bound_rule_of_the_last_release_stays_bound(tmp_path):
+def test_a_rule_that_stays_unbound_sees_each_of_many_locks(tmp_path):
+    session = released_database(WITH_UNBOUND_RULES[-1], tmp_path)
+    session("CREATE TABLE account AS SELECT id, 0 AS balance FROM generate_series(1, 300) id")
+    protect(session, lock=OWN_LOCK)
+    session("BEGIN; SELECT FROM account")  # so that the installer leaves the rule
+    apply_schema(session.url)
+    session("COMMIT")
+    assert session("SELECT holdfast_has_older_checks()") == [(True,)]
+    with locked(session, *(f"account:{each}" for each in range(1, 301))):
+        session("UPDATE account SET balance = 10")
+
+
+@only("postgresql")
+def test_a_rule_that_was_bound_by_its_own_routine_stays_bound(tmp_path):
     url = new_database(tmp_path).url
     own, other = tenant(url, "own", script(NAME, "0.9.0")), tenant(url, "other")
     own("SELECT holdfast_protect_bound('account', lock => ?)", OWN_LOCK)

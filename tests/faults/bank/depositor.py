@@ -5,6 +5,7 @@ and how many did not finish.
     depositor.py DATABASE_URL NAME lock|none|STORE_URL
 """
 
+import os
 import select
 import sys
 import time
@@ -45,7 +46,7 @@ def transactions(db, url, name, kind):
         return lambda: locked(db, url, name)
     if kind == "none":
         return lambda: unguarded(db)
-    assert holdfast.__version__ == "0.9.0", "this is not the release's package"
+    assert holdfast.__file__.startswith(os.environ["PYTHONPATH"]), "this is not the release's package"
     store = holdfast.Store(kind, server_timeout=10)
     return lambda: store.lock(name).transaction(db)
 

@@ -23,7 +23,6 @@ from servers import BOUND, PATIENCE, execute, processes, server, unguarded
 from tellers import names, start
 
 HERE = Path(__file__).parent
-RELEASE = "4b9d03d4"
 FAULTS = ["kill", "freeze", "power"]
 COLUMNS = ["faults", "confirmed", "lost", "unfinished", *(f"{fault}, s" for fault in FAULTS)]
 
@@ -68,7 +67,7 @@ def seconds_blocked(stack, fault, db, url, name):
 
 def released_environment(folder):
     scripts = HERE.parents[1] / "compat/released"
-    source = subprocess.check_output([scripts / "build-release", RELEASE], text=True).strip()
+    source = subprocess.check_output([scripts / "build-release"], text=True).strip()
     subprocess.run([scripts / "unpack-wheel", source, folder], check=True)
     return os.environ | {"PYTHONPATH": folder}
 
@@ -112,7 +111,7 @@ def run_all(rounds, silence):
         locks, old = [("lock", None)] * 2, [(store, released), ("lock", released)]
         for kind in TAKE_OVER:
             with prepared_server(kind, silence) as url:
-                for title, kinds in (kind, locks * 2), (f"{kind}, beside {RELEASE}", locks + old):
+                for title, kinds in (kind, locks * 2), (f"{kind}, beside the release", locks + old):
                     if any(run(title, url, kinds, rounds)):
                         yield f"bank: a deposit under a transaction lock is lost or unfinished on {title}"
                 if run(f"{kind}, without a lock", url, [("none", None)] * 4, 0)[0] <= 0:

@@ -116,20 +116,6 @@ def test_a_bound_rule_works_beside_the_releases_clients(tmp_path: Path) -> None:
     assert "the rule is in force" in output(RELEASED, "doctor", "--guards", own.url)
 
 
-@only("postgresql")
-def test_a_rule_that_stays_unbound_sees_each_of_many_locks(tmp_path: Path) -> None:
-    session = new_database(tmp_path)
-    apply_schema(session.url, OLD_SCHEMA)
-    session("CREATE TABLE account AS SELECT id, 0 AS balance FROM generate_series(1, 300) id")
-    protect(session, lock=OWN_LOCK)
-    session("BEGIN; SELECT FROM account")  # so that the installer leaves the rule
-    apply_schema(session.url)
-    session("COMMIT")
-    assert session("SELECT holdfast_has_older_checks()") == [(True,)]
-    with locked(session, *(f"account:{number}" for number in range(1, 301))):
-        session("UPDATE account SET balance = 10")
-
-
 def test_take_over_in_the_releases_database(tmp_path: Path) -> None:
     if DIALECT == "sqlite":
         return

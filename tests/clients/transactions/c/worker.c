@@ -101,7 +101,6 @@ static int take_steps(hf_tx *tx, void *first);
 /* The steps after this one are the work of the lock. */
 static int lock_and_go_on(hf_tx *tx, word *step, hf_error *error)
 {
-#ifdef HF_LOCK_IN_OPTIONS
     const char *names[WORDS_MAX], *shared[WORDS_MAX];
     size_t      count = 0, shared_count = 0;
     char        list[1000];
@@ -126,10 +125,6 @@ static int lock_and_go_on(hf_tx *tx, word *step, hf_error *error)
     if (spare.connection != NULL)
         driver_close(spare);
     return status;
-#else
-    (void)tx, (void)step, (void)error;
-    errx(1, "this release has no transaction lock");
-#endif
 }
 
 static int take_steps(hf_tx *tx, void *first)

@@ -66,7 +66,7 @@ void send_elsewhere(const std::string &url, const std::string &sql)
     pqxx::nontransaction(other).exec(sql);
 }
 
-void lock([[maybe_unused]] pqxx::work &tx, const std::string &list, [[maybe_unused]] holdfast::timeout wait)
+void lock(pqxx::work &tx, const std::string &list, holdfast::timeout wait)
 {
     std::istringstream       input(list);
     std::vector<std::string> names, shared;
@@ -77,12 +77,10 @@ void lock([[maybe_unused]] pqxx::work &tx, const std::string &list, [[maybe_unus
         else
             names.push_back(name);
     }
-#ifndef OF_RELEASE
-    holdfast::lock_in(tx, names, {wait, {}, shared});
-#elif defined HF_LOCK_IN_OPTIONS
+#ifdef OF_RELEASE
     holdfast::lock_in(tx, names, {wait});
 #else
-    throw std::runtime_error("this release has no transaction lock");
+    holdfast::lock_in(tx, names, {wait, {}, shared});
 #endif
 }
 
