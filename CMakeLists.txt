@@ -8,7 +8,7 @@ if(CMAKE_VERSION VERSION_LESS 4.4)
   message(FATAL_ERROR "Holdfast needs CMake 4.4, but this is ${CMAKE_VERSION}. ${HF_TOOLCHAIN_HINT}")
 endif()
 cmake_minimum_required(VERSION 4.4)
-project(holdfast VERSION 0.10.0 DESCRIPTION "Locks that hold across machines" LANGUAGES C)
+project(holdfast VERSION 0.11.0 DESCRIPTION "Locks that hold across machines" LANGUAGES C)
 
 # On other systems than Linux, the default is what compiles there: the library with two of its stores, and `serve`.
 set(with_programs ${PROJECT_IS_TOP_LEVEL})

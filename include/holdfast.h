@@ -103,7 +103,7 @@ extern "C" {
 #endif
 
 #define HF_VERSION_MAJOR 0
-#define HF_VERSION_MINOR 10
+#define HF_VERSION_MINOR 11
 #define HF_VERSION_PATCH 0
 #define HF_VERSION ((HF_VERSION_MAJOR << 16) | (HF_VERSION_MINOR << 8) | HF_VERSION_PATCH)
 

@@ -17,7 +17,7 @@
     <module>spring-boot-starter</module>
   </modules>
   <properties>
-    <revision>0.10.0</revision>
+    <revision>0.11.0</revision>
     <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <!-- The tests need an agent. The profile "tests" runs them if HOLDFAST_AGENT names one. -->

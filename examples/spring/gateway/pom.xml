@@ -16,7 +16,7 @@
     <dependency>
       <groupId>holdfast</groupId>
       <artifactId>holdfast-spring-boot-starter</artifactId>
-      <version>0.10.0</version>
+      <version>0.11.0</version>
     </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId>
