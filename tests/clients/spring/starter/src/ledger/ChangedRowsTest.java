@@ -24,6 +24,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import javax.sql.rowset.serial.SerialBlob;
 import ledger.Model.Part;
+import ledger.Model.Purchase;
 import ledger.Model.Wallet;
 import ledger.Rarities.Album;
 import ledger.Rarities.Coupon;
@@ -181,6 +182,16 @@ class ChangedRowsTest extends Scenes {
                 }))
                 .isInstanceOf(ObjectOptimisticLockingFailureException.class)
                 .hasMessageContaining("lockOnly");
+    }
+
+    @Test
+    void soDoesItIfTheNewVersionStandsForAChangedElement() {
+        assertRefused(() -> ledger.inTransaction(() -> {
+            assertEquals(2, entities.find(Purchase.class, id).parts().size());
+            rival("UPDATE purchase SET version = version + 1 WHERE id = #");
+            rival("UPDATE part SET amount = 3 WHERE purchase = # AND amount = 2");
+            lock();
+        }));
     }
 
     @ParameterizedTest

@@ -142,6 +142,20 @@ final class HibernateRefresh {
         filters.findStale(changed, this::refuse)
                 .forEach(each -> staleOf(each.owner).filtered().add(each));
         stale.values().removeIf(each -> each.hasStaleCollections() && !mayReloadCollections(each.entity()));
+        newVersions.stream()
+                .map(HibernateNewVersion::entity)
+                .filter(this::hasElementOfRival)
+                .forEach(this::refuse);
+    }
+
+    /** The version of an owner also stands for its elements, which need none of their own. */
+    private boolean hasElementOfRival(HibernateEntity owner) {
+        if (ofOwnWork.contains(owner.object)) return false;
+        return owner.collections().stream()
+                .filter(Plural::isLoaded)
+                .flatMap(each -> HibernateValues.elementsOf(each.value()).stream())
+                .map(HibernateValues::implementationOf)
+                .anyMatch(each -> changed.contains(each) && !ofOwnWork.contains(each));
     }
 
     private boolean mayFollowSnapshot(HibernateEntity entity, HibernateEntity copy) {
