@@ -205,6 +205,8 @@ def test_no_interruption_leaves_a_permission(vault):
     for step in interruptions(lock, stride=variants(11, 1)[-1]):
         assert vault.value("SELECT @holdfast_passed") is None, step
         vault.db.rollback()
+        if vault.layer == "django":
+            vault.db.set_autocommit(True)  # an interruption of atomic() itself leaves it off, also without Holdfast
 
 
 @through("asyncpg-plain", "aiomysql", "asyncmy")
