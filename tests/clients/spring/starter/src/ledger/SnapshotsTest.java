@@ -250,6 +250,38 @@ class SnapshotsTest extends Scenes {
     }
 
     @ParameterizedTest
+    @ValueSource(strings = {"insert", "find", "query", "update"})
+    void norDoesAPlainLockAfterTheInsertOrTheLockingReadOfAnEntity(String first) {
+        ledger.inTransaction(() -> {
+            switch (first) {
+                case "insert" -> entities.persist(new Part());
+                case "query" -> entities.createQuery("FROM Wallet WHERE id = " + id)
+                        .setLockMode(LockModeType.PESSIMISTIC_WRITE)
+                        .getSingleResult();
+                default -> entities.find(Wallet.class, id, LockModeType.PESSIMISTIC_WRITE)
+                        .add(first.equals("update") ? 1 : 0);
+            }
+            entities.flush();
+            ledger.locks.asLock("account:" + id, this::assertNoSnapshot);
+        });
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void anEntityThatWasLockedOnlyAfterItsLoadIsStillReloaded(boolean isFirstLocked) {
+        ledger.inView(() -> {
+            LockModeType mode = isFirstLocked ? LockModeType.PESSIMISTIC_WRITE : LockModeType.NONE;
+            Wallet wallet = ledger.transaction.execute(status -> entities.find(Wallet.class, id, mode));
+            rival("UPDATE wallet SET amount = 1001 WHERE id = #");
+            ledger.inTransaction(() -> {
+                entities.lock(wallet, LockModeType.PESSIMISTIC_WRITE);
+                ledger.locks.asLock("account:" + id, () -> wallet.add(1));
+            });
+        });
+        assertEquals(1002, ledger.amount("wallet", id));
+    }
+
+    @ParameterizedTest
     @ValueSource(strings = {"@Once", "once"})
     void norDoesTheReloadOfAKey(String form) {
         ledger.inView(() -> {

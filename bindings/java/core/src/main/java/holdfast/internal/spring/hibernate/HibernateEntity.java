@@ -107,6 +107,10 @@ final class HibernateEntity {
         return PESSIMISTIC.contains(entry().getLockMode());
     }
 
+    boolean mayHaveUnsavedElements() {
+        return collections().stream().anyMatch(each -> each.isLoaded() || each.isChanged());
+    }
+
     boolean isReadOnly() {
         return entry().getLoadedState() == null;
     }

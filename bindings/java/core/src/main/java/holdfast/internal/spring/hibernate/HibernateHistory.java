@@ -39,10 +39,13 @@ final class HibernateHistory {
     private final Map<EntityEntry, Map<Integer, Object>> valuesOfRivals = new WeakHashMap<>();
 
     /**
-     * The entries of the collections that the present transaction has loaded with FOR UPDATE, and of the entities from
-     * its native queries. Null before the session's first.
+     * The entries of the entities and collections that the present transaction has loaded with FOR UPDATE, and of the
+     * entities from its native queries. Null before the session's first.
      */
     private Set<Object> ofLockingReads;
+
+    /** Until then, the session has updated no row that it had not inserted or locked at the load. */
+    private boolean hasFlushedUnlocked;
 
     private Connection connection;
     private Object choice;
@@ -107,6 +110,10 @@ final class HibernateHistory {
         noteUntilEnd(session, session.getPersistenceContextInternal().getCollectionEntry(collection));
     }
 
+    void noteLockingRead(SessionImplementor session, EntityEntry entry) {
+        noteUntilEnd(session, entry);
+    }
+
     private void noteUntilEnd(SessionImplementor session, Object entry) {
         if (ofLockingReads == null) {
             ofLockingReads = Collections.newSetFromMap(new WeakHashMap<>());
@@ -129,6 +136,15 @@ final class HibernateHistory {
                         session.getPersistenceContextInternal().getCollectionEntry(collection));
     }
 
+    boolean isOfLockingRead(EntityEntry entry) {
+        return ofLockingReads != null && ofLockingReads.contains(entry) && !ofNativeQueries.contains(entry);
+    }
+
+    /** Call it for an entity that is not of a locking read. Hibernate gives an updated entity the same lock mode. */
+    boolean isKnownToBeInserted(HibernateEntity entity) {
+        return entity.isWritten() && !hasFlushedUnlocked;
+    }
+
     void noteNativeQuery(SessionImplementor session, EntityEntry entry) {
         ofNativeQueries.add(entry);
         if (session.isTransactionInProgress()) noteUntilEnd(session, entry);
@@ -136,6 +152,7 @@ final class HibernateHistory {
 
     void noteFlush(FlushEntityEvent event) {
         EntityEntry entry = event.getEntityEntry();
+        hasFlushedUnlocked |= entry.getLockMode() != LockMode.WRITE && !isOfLockingRead(entry);
         if (entry.getLockMode() == LockMode.WRITE) written.add(entry);
         else if (event.getDirtyProperties() != null)
             statesBeforeUpdate.putIfAbsent(entry, new WeakReference<>(entry.getLoadedState()));
@@ -146,7 +163,7 @@ final class HibernateHistory {
     }
 
     boolean isOfNativeQueryInTransaction(HibernateEntity entity) {
-        return ofLockingReads != null && ofLockingReads.contains(entity.entry());
+        return isOfNativeQuery(entity) && ofLockingReads != null && ofLockingReads.contains(entity.entry());
     }
 
     boolean isOfOtherDatabase(HibernateEntity entity) {

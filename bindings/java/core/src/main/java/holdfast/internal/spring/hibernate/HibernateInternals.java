@@ -170,6 +170,8 @@ final class HibernateInternals {
                 loads == null ? null : session.getPersistenceContextInternal().getEntry(event.getEntity());
         if (entry == null) return;
         if (Boolean.TRUE.equals(loads.areNative.peek())) loads.history.noteNativeQuery(session, entry);
+        else if (HibernateEntity.PESSIMISTIC.contains(entry.getLockMode()))
+            loads.history.noteLockingRead(session, entry);
         if (entry.getLoadedState() == null) loads.attempt(() -> loads.history.noteReadOnly(entry, event.getEntity()));
     }
 

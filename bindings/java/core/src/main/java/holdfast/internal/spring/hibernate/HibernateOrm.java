@@ -8,7 +8,10 @@ import holdfast.internal.spring.thread.SpringThread;
 import jakarta.persistence.Entity;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.MappedSuperclass;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.hibernate.engine.spi.SessionImplementor;
@@ -34,6 +37,16 @@ public final class HibernateOrm implements Orm {
     @Override
     public List<?> unsentWrites() {
         return bound().stream().flatMap(each -> each.changes().stream()).toList();
+    }
+
+    @Override
+    public BooleanSupplier watchUnsentWrites() {
+        Map<HibernateSession, HibernateUnsent> earlier = new HashMap<>();
+        bound().forEach(each -> earlier.put(each, new HibernateUnsent(each.session())));
+        return () -> bound().stream()
+                .anyMatch(each -> earlier.containsKey(each)
+                        ? earlier.get(each).mayHaveGrown()
+                        : each.session().isDirty());
     }
 
     @Override

@@ -70,8 +70,9 @@ final class HibernateRefresh {
         if (covered().isEmpty()) return true;
         HibernateStart.requirePrepared(session.getFactory());
         session.doWork(connection -> history.noteTenant(session));
+        if (covered().stream().noneMatch(this::isNamed) && snapshot.isNeedless(covered())) return true;
         try {
-            boolean savesFirst = covered().stream().anyMatch(this::mayHaveUnsavedElements);
+            boolean savesFirst = covered().stream().anyMatch(HibernateEntity::mayHaveUnsavedElements);
             boolean isSaved = savesFirst && saveChanges();
             compare(covered(), isSaved);
             boolean canReload = stale.isEmpty() || isSaved || saveChanges();
@@ -89,10 +90,6 @@ final class HibernateRefresh {
         return HibernateEntity.loadedIn(session).stream()
                 .filter(entity -> refresh.covers(entity.object.getClass()))
                 .toList();
-    }
-
-    private boolean mayHaveUnsavedElements(HibernateEntity entity) {
-        return entity.collections().stream().anyMatch(each -> each.isLoaded() || each.isChanged());
     }
 
     private boolean saveChanges() {

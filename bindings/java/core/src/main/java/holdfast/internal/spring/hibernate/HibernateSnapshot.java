@@ -25,6 +25,24 @@ final class HibernateSnapshot {
         this.session = session;
     }
 
+    /**
+     * Tells whether the transaction has locked the rows of all these entities since it got their values. A reload could
+     * then find no rival, but would open the snapshot.
+     */
+    boolean isNeedless(List<HibernateEntity> entities) {
+        return HibernateInternals.origins(session) != null
+                && entities.stream().allMatch(this::isOutOfReach)
+                && isMysql()
+                && hidesCommits();
+    }
+
+    private boolean isOutOfReach(HibernateEntity entity) {
+        HibernateHistory history = HibernateInternals.historyOf(session);
+        if (!history.isOfLockingRead(entity.entry())) return history.isKnownToBeInserted(entity);
+        return entity.collections().stream()
+                .allMatch(each -> !each.isLoaded() || history.isOfLockingRead(session, each.value()));
+    }
+
     /** Call it only if the entity may differ from its row, because it may take a shared lock on that row. */
     Latest findLatest(HibernateEntity entity) {
         if (!mayBeAhead(entity)) return Latest.SNAPSHOT;

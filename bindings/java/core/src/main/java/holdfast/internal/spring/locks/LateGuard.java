@@ -21,6 +21,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
 /**
@@ -40,6 +41,7 @@ final class LateGuard implements PendingGuard {
 
     private final List<ReloadAhead> reloads = new ArrayList<>();
     private List<Long> writesAtLock;
+    private BooleanSupplier hasNewUnsentWrites;
     /** Why the transaction must not write under this lock, or null. */
     private HoldfastException refusal;
 
@@ -72,6 +74,7 @@ final class LateGuard implements PendingGuard {
         reloads.forEach(each -> each.beforeLateGuard(grant.stamps()));
         reload.afterLock();
         writesAtLock = countWrites();
+        hasNewUnsentWrites = Sessions.watchUnsentWrites();
     }
 
     private void watchRows() {
@@ -92,11 +95,11 @@ final class LateGuard implements PendingGuard {
         return false;
     }
 
-    /** In doubt it has, as with any unsaved change of an entity, and while the transaction is suspended. */
+    /** In doubt it has, as while the transaction is suspended. */
     private boolean mayHaveWritten() {
         if (!transaction.isRunning() || writesAtLock.contains(WriteWatch.UNKNOWN)) return true;
         try {
-            return !SpringThread.ask(this::countWrites).equals(writesAtLock) || Sessions.mayHaveUnsentWrites();
+            return !SpringThread.ask(this::countWrites).equals(writesAtLock) || hasNewUnsentWrites.getAsBoolean();
         } catch (RuntimeException e) {
             return true; // the flush will report it
         }

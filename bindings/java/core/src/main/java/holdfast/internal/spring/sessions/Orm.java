@@ -2,6 +2,7 @@
 package holdfast.internal.spring.sessions;
 
 import java.util.List;
+import java.util.function.BooleanSupplier;
 
 /** The one way from Spring's classes to an ORM. Each method is about the sessions of the calling thread. */
 public interface Orm {
@@ -18,6 +19,11 @@ public interface Orm {
 
     /** Describes the writes that the database has not seen yet. If two such lists differ, so do the writes. */
     List<?> unsentWrites();
+
+    /** Returns a test of whether an unsent write has been added since this call. In doubt it has. */
+    default BooleanSupplier watchUnsentWrites() {
+        return () -> !unsentWrites().isEmpty();
+    }
 
     /** Keeps the caches of queries from answering with what they have read before the lock. It sends nothing. */
     void clearCaches();

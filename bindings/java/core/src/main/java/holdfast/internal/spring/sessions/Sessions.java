@@ -8,6 +8,7 @@ import holdfast.internal.values.Refresh;
 import java.sql.Connection;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.transaction.support.TransactionSynchronization;
@@ -123,9 +124,10 @@ public final class Sessions {
         return writes;
     }
 
-    /** Tells whether the commit may send writes that the database has not seen yet. */
-    public static boolean mayHaveUnsentWrites() {
-        return hasUnknown() || !unsentWrites().isEmpty();
+    /** Returns a test of whether the commit may send a write that the program has made since this call. */
+    public static BooleanSupplier watchUnsentWrites() {
+        List<BooleanSupplier> tests = ORMS.stream().map(Orm::watchUnsentWrites).toList();
+        return () -> hasUnknown() || tests.stream().anyMatch(BooleanSupplier::getAsBoolean);
     }
 
     /** Tells whether entities have unsaved changes. */
