@@ -21,10 +21,12 @@ from sqlalchemy import (
     Numeric,
     PickleType,
     Select,
+    TypeDecorator,
     event,
     func,
     select,
 )
+from sqlalchemy.exc import IntegrityError
 from sqlalchemy.ext.horizontal_shard import ShardedSession
 from sqlalchemy.orm import Session, declarative_base, deferred, relationship, selectinload, with_loader_criteria
 from sqlalchemy.orm.exc import StaleDataError
@@ -294,6 +296,43 @@ def test_without_autoflush_a_new_object_may_be_incomplete(bank, db, name):
     line.cents = wallet.balance
     db.commit()
     assert bank.outside("SELECT cents FROM shop_line WHERE id = 99") == 100
+
+
+@one_dialect
+def test_the_failed_flush_of_a_lock_names_its_remedies(db, name):
+    db.add(Line(id=99, wallet_id=1, paid=False))
+    with db.no_autoflush:
+        holdfast.lock_in(db, name + "a")
+    holdfast.lock_in(db, name + "b", lock_only=True)
+    with pytest.raises(IntegrityError, match=r"Holdfast's lock.*no_autoflush.*lock_only"):
+        holdfast.lock_in(db, name)
+
+
+class Code(TypeDecorator):
+    impl, cache_ok = CHAR(5), True
+
+    def process_bind_param(self, value, dialect):
+        return (value or "none").lower()
+
+
+@each_dialect
+@pytest.mark.parametrize("code", ["Ab", None])
+@pytest.mark.parametrize("has_rival", [False, True])
+def test_a_type_may_change_the_value_that_it_stores(bank, db, name, code, has_rival):
+    class Coupon(declarative_base()):
+        __tablename__ = "shop_coupon"
+        id = Column(Integer, primary_key=True)
+        code = Column(Code)
+
+    Coupon.metadata.drop_all(db.bind)
+    Coupon.metadata.create_all(db.bind)
+    db.add(coupon := Coupon(code=code))
+    db.commit()
+    coupon.code = "new"
+    if has_rival:
+        bank.outside("UPDATE shop_coupon SET code = 'AB'")
+    with pytest.raises(holdfast.OutdatedObject) if has_rival else nullcontext():
+        holdfast.lock_in(db, name)
 
 
 @one_dialect

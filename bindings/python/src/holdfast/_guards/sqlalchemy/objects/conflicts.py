@@ -3,6 +3,7 @@
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
 from datetime import datetime
 from functools import lru_cache
 from typing import Any
@@ -126,12 +127,19 @@ def _is_blind(state: Any, name: str) -> bool:
 def _is_same(session: Any, state: Any, name: str, new: object) -> bool:
     """A value that the program has written itself may differ from its stored form, so the server converts it."""
     kind, old = state.mapper.attrs[name].columns[0].type, values.loaded_value(state, name)
-    if isinstance(_basic(kind), types.CHAR) and isinstance(old, str) and isinstance(new, str):
-        return old.rstrip(" ") == new.rstrip(" ")
-    if old is None:
-        return False
     connection, value = connection_of(session, state), literal(old, kind)
-    return are_equal(connection.scalar(select(cast(value, kind) if _can_cast(connection, kind) else value)), new)
+    if old is None and not _replaces_none(kind, connection.dialect):
+        return False
+    stored = connection.scalar(select(cast(value, kind) if _can_cast(connection, kind) else value))
+    if isinstance(_basic(kind), types.CHAR) and isinstance(stored, str) and isinstance(new, str):
+        return stored.rstrip(" ") == new.rstrip(" ")
+    return are_equal(stored, new)
+
+
+def _replaces_none(kind: Any, dialect: object) -> bool:
+    with suppress(Exception):  # only a TypeDecorator has this method, which may not expect None
+        return kind.process_bind_param(None, dialect) is not None
+    return False
 
 
 def _can_cast(connection: Any, kind: Any) -> bool:

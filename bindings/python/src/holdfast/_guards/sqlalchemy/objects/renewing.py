@@ -8,7 +8,7 @@ from typing import Any
 from weakref import WeakKeyDictionary, WeakSet
 
 from sqlalchemy import inspect
-from sqlalchemy.exc import InvalidRequestError
+from sqlalchemy.exc import InvalidRequestError, StatementError
 from sqlalchemy.orm import selectinload
 from sqlalchemy.orm.attributes import set_committed_value
 from sqlalchemy.orm.interfaces import MANYTOONE
@@ -22,6 +22,10 @@ from .outdated import OutdatedObject, refuse
 _UNREPEATABLE = (
     "may be out of date, and Holdfast cannot repeat the query that has loaded it, as with contains_eager() or this "
     "version of SQLAlchemy; load it after the lock"
+)
+_FLUSHED = (
+    "raised by the flush that follows Holdfast's lock; if an object is incomplete, add it after the lock, or lock "
+    "without refresh=, and either inside session.no_autoflush or with lock_only=True"
 )
 
 _added: WeakKeyDictionary[Any, set[Any]] = WeakKeyDictionary()  # by transaction: the states that came after its lock
@@ -111,6 +115,9 @@ def flush_if_due(session: Any, named: Sequence[object], extent: Extent) -> None:
         return
     try:
         session.flush()
+    except StatementError as error:
+        error.add_detail(_FLUSHED)
+        raise
     except InvalidRequestError as error:
         if "already flushing" not in str(error):
             raise
