@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 """Django's saves under a lock must not undo a rival's change."""
 
+import asyncio
 import copy
 import pickle
 import subprocess
@@ -12,8 +13,11 @@ from decimal import Decimal
 from functools import cache
 
 import pytest
+from asgiref.sync import async_to_sync, sync_to_async
 from django.apps.registry import Apps
 from django.conf import settings
+from django.contrib.postgres.fields import ArrayField
+from django.core.serializers.json import DjangoJSONEncoder
 from django.db import models
 from django.db.transaction import atomic
 from django.test.utils import CaptureQueriesContext
@@ -23,6 +27,19 @@ from databases import only
 from support import PATIENCE
 
 each_dialect = only("django")
+
+
+class LowerField(models.CharField):
+    def get_prep_value(self, value):
+        return value.lower()
+
+
+class TagsField(models.TextField):
+    def get_prep_value(self, value):
+        return ",".join(sorted(value))
+
+    def from_db_value(self, value, *_):
+        return value.split(",")
 
 
 @cache
@@ -37,6 +54,9 @@ def model():
         blob = models.BinaryField(default=b"1")
         file = models.FileField(null=True)
         seen = models.DateTimeField(null=True)
+        address = models.GenericIPAddressField(null=True)
+        mail = LowerField(max_length=20)
+        tags = TagsField(default=lambda: ["a"])
         updated = models.DateTimeField(auto_now=True)
 
         class Meta:
@@ -248,6 +268,37 @@ def test_a_save_that_undoes_nothing_passes(items, locked):
 
 
 @each_dialect
+def test_a_field_may_change_the_value_that_it_stores(bank, items, locked):
+    item = items.create(address="", mail="Ada@X.org", tags=["b", "a"])
+    with locked():
+        item.save()
+    bank.outside("UPDATE saved_item SET mail = 'ADA@X.ORG'")
+    with pytest.raises(holdfast.OutdatedObject, match=r"Item.mail"), locked():
+        item.save()
+
+
+@only("psycopg-django")
+def test_an_array_may_change_the_members_that_it_stores(bank, locked):
+    class Job(models.Model):
+        log = ArrayField(models.JSONField(encoder=DjangoJSONEncoder))
+
+        class Meta:
+            app_label = uuid.uuid4().hex
+
+    with bank.db.schema_editor() as editor:
+        editor.create_model(Job)
+    jobs = Job.objects.using(bank.db.alias)
+    job = jobs.create(log=[{"at": now()}])
+    with locked():
+        job.log.append({"at": now()})
+        jobs.filter(pk=job.pk).update(log=job.log)
+        job.save()
+    jobs.update(log=[{"at": now() + timedelta(days=1)}])
+    with pytest.raises(holdfast.OutdatedObject, match=r"Job.log"), locked():
+        job.save()
+
+
+@each_dialect
 def test_a_save_after_the_commit_is_not_checked(bank, items, local, name):
     item = items.create()
     with local.lock(name).transaction(bank.db):
@@ -427,6 +478,73 @@ def test_a_claim_before_the_lock_is_no_rivals(bank, items, locked, is_atomic):
     with locked():
         item.save(update_fields=["status"])
     assert items.get().status == "new"
+
+
+def own_loose_claim(items, item):
+    waiting = items.filter(pk=item.pk, status__in=("new", "planned"), seen__isnull=True, balance__gt=0)
+    waiting.update(balance=70, status="running", seen=now())
+
+
+EARLIER_WRITES = [own_update, own_loose_claim, own_save]
+
+
+@each_dialect
+@pytest.mark.parametrize("write", [*EARLIER_WRITES, own_claim])
+@pytest.mark.parametrize("is_atomic", [False, True])
+@pytest.mark.parametrize("origin", [lambda item: item, through_pickle], ids=["loaded", "queued"])
+def test_a_new_status_may_replace_an_own_write_before_the_lock(bank, items, locked, write, is_atomic, origin):
+    item = origin(items.get(pk=items.create().pk))
+    with bank.begun() if is_atomic else nullcontext():
+        write(items, item)
+    with locked():
+        item.status, item.seen = "done", now()
+        item.save(update_fields=["status", "seen"])
+    assert items.get().status == "done"
+
+
+@each_dialect
+@pytest.mark.parametrize("write", EARLIER_WRITES)
+@pytest.mark.parametrize("case", ["the old status", "the same debit", "a later rival", "a rollback"])
+def test_an_own_write_before_the_lock_does_not_excuse_every_save(bank, items, locked, write, case):
+    item = items.create()
+    with suppress(KeyError), bank.begun():
+        write(items, item)
+        if case == "a rollback":
+            raise KeyError
+    if case != "the old status":
+        item.balance, item.status = 70, "done"
+    bank.outside(f"UPDATE saved_item SET status = '{'stopped' if case == 'a later rival' else 'running'}'")
+    with pytest.raises(holdfast.OutdatedObject), locked():
+        item.save(update_fields=["balance" if case == "the same debit" else "status"])
+
+
+@only("sqlite3-django")
+def test_a_claim_outlasts_many_other_writes(items, locked):
+    item, others = items.create(), items.bulk_create(model()() for _ in range(4000))
+    own_loose_claim(items, item)
+    items.filter(pk__in=[each.pk for each in others]).update(status="old", seen=now(), mail="ada")
+    with locked():
+        item.status = "done"
+        item.save(update_fields=["status"])
+
+
+@only("sqlite3-django")
+@pytest.mark.parametrize("write", [*EARLIER_WRITES, own_claim])
+def test_a_task_that_shares_the_connection_is_a_rival(items, locked, write):
+    def finish(item):
+        with locked():
+            item.status = "done"
+            item.save(update_fields=["status"])
+
+    async def run():
+        await sync_to_async(write)(items, mine)
+        await asyncio.create_task(sync_to_async(write)(items, theirs))
+        with pytest.raises(holdfast.OutdatedObject):
+            await sync_to_async(finish)(theirs)
+        await sync_to_async(finish)(mine)
+
+    mine, theirs = items.create(), items.create()
+    async_to_sync(run)()
 
 
 @each_dialect

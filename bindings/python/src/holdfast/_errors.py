@@ -93,8 +93,8 @@ class OutdatedObject(TransactionError):
     With Django, `save()` and `bulk_update()` raise it under a lock if they would undo a rival's change, or if Holdfast
     has not seen the object's load. That check costs one SELECT for each earlier object that `refresh` does not name.
 
-    Your own SQL can cause it too, so refresh the object after that. A time with `auto_now` or `onupdate` is no
-    conflict, and neither is an expression of SQL, such as `Now()` or `func.now()`.
+    Your own SQL or a trigger can cause it too, so refresh the object after that. A time with `auto_now` or `onupdate`
+    is no conflict, and neither is an expression of SQL, such as `Now()` or `func.now()`.
     """
 
 

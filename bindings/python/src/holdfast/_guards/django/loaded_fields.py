@@ -29,7 +29,7 @@ class Note(NamedTuple):
     """Each part is by the name of the field. A field without a time counts as older than any lock."""
 
     values: dict[str, Any]  # a value that can be changed in place is kept as a function which returns it
-    times: dict[str, int]
+    times: dict[str, int]  # a pickle has the negative time of its unpickling, since its load may be of any age
     undone: dict[str, Any]  # the amounts whose save was rolled back. The object still has them
 
 

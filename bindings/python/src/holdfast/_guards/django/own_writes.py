@@ -1,11 +1,17 @@
 # SPDX-License-Identifier: MIT
 """What a connection of Django has written past an object, so that the object's save does not take it for a rival's.
 
-That is each write under a lock, and before the lock each *claim*: an update() on the condition of the old value.
+A write is *sure* under the present lock, and in an update() on the condition of the old value. Any other may have
+replaced a rival's value, so it only allows a save that does not build on that. A *claim* is an update() with any
+condition on the field that it writes.
 """
 
+import sys
+from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
+from contextvars import ContextVar
+from operator import attrgetter
 from typing import Any, NamedTuple
 from weakref import WeakKeyDictionary
 
@@ -17,49 +23,97 @@ from .rollbacks import is_in_transaction
 
 _ANY = object()  # in place of a value that an update() has overwritten unseen
 _LISTS = (list, tuple, set, frozenset)
-_PLAIN = (*CONSTANTS, *_LISTS)  # an object of a model might keep its query set alive
-_CELLS_MAX, _WRITES_MAX = 10_000, 100  # of a connection, and of a cell. A forgotten write only causes a refusal
+_SCALARS = tuple(CONSTANTS)
+_PLAIN = (*_SCALARS, *_LISTS)  # an object of a model might keep its query set alive
+_BYTES_MAX = 400  # of a value that is kept past its transaction, unless its write is sure
+
+# The most cells of a table, and writes of a cell. A forgotten write only causes a refusal
+_LIMITS, _MINOR_LIMITS = (10_000, 100), (1000, 5)
 
 _conditions: WeakKeyDictionary[Any, dict[str, Any]] = WeakKeyDictionary()  # by query set: the keywords of its filter()
 _writes: WeakKeyDictionary[Any, _Writes] = WeakKeyDictionary()  # by connection
+_position: ContextVar[tuple[_Task | None, int]] = ContextVar("holdfast.django.writes", default=(None, 0))
+
+
+class _Task:
+    """Under sync_to_async, rivals share a connection. So each context has its task, and the time of its last write."""
+
+    last_time = 0
+
+
+def _task_of_write(time: int) -> _Task:
+    task, last_time = _position.get()
+    if not (task and task.last_time == last_time):  # a copy of the context has gone on with it
+        task = _Task()
+    task.last_time = time
+    _position.set((task, time))
+    return task
 
 
 class _Write(NamedTuple):
     time: int
+    task: _Task
     before: object
     after: object
-    is_claim: bool
+    is_sure: bool
+    is_lasting: bool  # beyond its transaction
     uses: amounts.FirstUses | None  # kept until the transaction ends
 
 
 _Cell = tuple[Any, object]  # a field, and the key of a row
+_Table = dict[_Cell, list[_Write]]
 
 
 class _Writes:
-    def __init__(self) -> None:
-        self.open: dict[_Cell, list[_Write]] = {}
-        self.committed: dict[_Cell, list[_Write]] = {}
+    """The many *minor* writes, which are neither claims nor under a lock, must not push the others out."""
 
-    def add(self, cell: _Cell, write: _Write, is_open: bool) -> None:
-        writes = self.open if is_open else self.committed
-        writes[cell] = [*writes.pop(cell, ()), write][-_WRITES_MAX:]
-        if len(writes) > _CELLS_MAX:
-            del writes[next(iter(writes))]
+    def __init__(self) -> None:
+        self.open: dict[bool, _Table] = defaultdict(dict)  # by whether they are minor
+        self.committed: dict[bool, _Table] = defaultdict(dict)
+
+    def add(self, cell: _Cell, write: _Write, is_open: bool, is_minor: bool) -> None:
+        table = (self.open if is_open else self.committed)[is_minor]
+        cells_max, writes_max = _MINOR_LIMITS if is_minor else _LIMITS
+        table[cell] = [*table.pop(cell, ()), write][-writes_max:]
+        if len(table) > cells_max:
+            del table[next(iter(table))]
+
+    def of(self, cell: _Cell) -> list[_Write]:
+        """Return the writes of the open transaction, and those that this task has committed."""
+        task, last_time = _position.get()
+        committed = (each for table in self.committed.values() for each in table.get(cell, ()))
+        writes = [each for each in committed if each.task is task and each.time <= last_time]
+        writes += (each for table in self.open.values() for each in table.get(cell, ()))
+        return sorted(writes, key=attrgetter("time"))
 
 
 def _add(connection: Any, cell: _Cell, before: object, after: object, is_claim: bool, is_locked: bool) -> None:
+    is_exact, is_minor = is_claim and before is not _ANY, not (is_claim or is_locked)
+    is_lasting = is_exact or ((is_claim or is_minor) and _is_small(after) and _is_small(before))
+    if not (is_lasting or is_locked):
+        return
     writes = _writes.get(connection) or _writes.setdefault(connection, _Writes())
     is_open = is_in_transaction(connection)
     uses = amounts.follow(*cell, after) if is_locked and is_open and not are_equal(before, after) else None
-    writes.add(cell, _Write(steady_ns(), before, keep(after), is_claim, uses), is_open)
+    time = steady_ns()
+    write = _Write(time, _task_of_write(time), before, keep(after), is_exact or is_locked, is_lasting, uses)
+    writes.add(cell, write, is_open, is_minor)
 
 
-def note_save(connection: Any, instance: Any, fields: Iterable[Any], loaded: Mapping[str, object]) -> None:
-    """Call this under a lock, while `loaded` still has the values from before the save."""
+def _is_small(value: object) -> bool:
+    value = value_of(value)
+    return value is _ANY or (isinstance(value, _SCALARS) and sys.getsizeof(value) <= _BYTES_MAX)
+
+
+def note_save(
+    connection: Any, instance: Any, fields: Iterable[Any], loaded: Mapping[str, object], is_locked: bool
+) -> None:
+    """Call this while `loaded` still has the values from before the save."""
     for field in fields:
         if field.attname in loaded and not field.primary_key:
             before, after = loaded[field.attname], vars(instance)[field.attname]
-            _add(connection, (field, instance.pk), before, after, is_claim=False, is_locked=True)
+            if is_locked or before is not after:
+                _add(connection, (field, instance.pk), before, after, is_claim=False, is_locked=is_locked)
 
 
 def note_filter(queryset: Any, filtered: Any, conditions: dict[str, Any]) -> None:
@@ -80,11 +134,11 @@ def note_update(connection: Any, queryset: Any, values: Mapping[str, object], co
     with suppress(Exception):  # a key may be an expression
         if count == len(keys := _keys_in(meta.pk, conditions)):
             for name, value in values.items():
-                if (is_claim := name in conditions) or is_locked:
-                    field, before = meta.get_field(name), keep(conditions[name]) if is_claim else _ANY
-                    after = getattr(value, field.target_field.attname, value) if field.is_relation else value
-                    for key in keys:
-                        _add(connection, (field, key), before, after, is_claim, is_locked)
+                field, before = meta.get_field(name), keep(conditions[name]) if name in conditions else _ANY
+                after = getattr(value, field.target_field.attname, value) if field.is_relation else value
+                is_claim = any(each.partition("__")[0] in (field.name, field.attname) for each in conditions)
+                for key in keys:
+                    _add(connection, (field, key), before, after, is_claim, is_locked)
 
 
 def _keys_in(key: Any, conditions: Mapping[str, Any]) -> set[object]:
@@ -98,16 +152,19 @@ def _keys_in(key: Any, conditions: Mapping[str, Any]) -> set[object]:
 def note_end(connection: Any, commits: bool) -> None:
     """Call this also after a rollback to a savepoint."""
     if (writes := _writes.get(connection)) and writes.open:
-        ended, writes.open = writes.open, {}
-        for cell, of_cell in ended.items() if commits else ():
-            for write in filter(lambda each: each.is_claim, of_cell):
-                writes.add(cell, write._replace(uses=None), is_open=False)
+        ended, writes.open = writes.open, defaultdict(dict)
+        for is_minor, table in ended.items() if commits else ():
+            for cell, of_cell in table.items():
+                for write in filter(attrgetter("is_lasting"), of_cell):
+                    is_sure = write.is_sure and write.before is not _ANY
+                    writes.add(cell, write._replace(is_sure=is_sure, uses=None), is_open=False, is_minor=is_minor)
 
 
-def last_value(connection: Any, field: Any, key: object, loaded: object, loaded_at: int) -> Any:
-    """Return what this connection's writes have made of a loaded value, or Ellipsis."""
-    writes, cell, value = _writes.get(connection), (field, key), loaded
-    for write in (*writes.committed.get(cell, ()), *writes.open.get(cell, ())) if writes and loaded_at else ():
-        if write.time > loaded_at and (write.before is _ANY or are_equal(value_of(write.before), value)):
+def last_value(connection: Any, cell: _Cell, loaded: object, loaded_at: int, only_sure: bool) -> Any:
+    """Return what the caller's writes have made of a loaded value, or Ellipsis."""
+    writes, value = _writes.get(connection), loaded
+    for write in writes.of(cell) if writes and loaded_at else ():
+        counts = write.time > loaded_at and (write.is_sure or not only_sure)
+        if counts and (write.before is _ANY or are_equal(value_of(write.before), value)):
             value = value_of(write.after)
     return ... if value is loaded else value

@@ -103,12 +103,13 @@ def _would_undo(connection: Any, instance: Any, field: Any, stored: Any, row: An
     old, loaded_at = old_value(instance, field.attname), note_of(instance).times.get(field.attname, 0)
     if not differs(field, old, stored, row):
         return False
-    written = own_writes.last_value(connection, field, instance.pk, old, loaded_at)
+    own = vars(instance)[field.attname]
+    only_sure = _may_build_on(old, own, field, is_listed=False)
+    written = own_writes.last_value(connection, (field, instance.pk), old, abs(loaded_at), only_sure)
     if written is ... or differs(field, written, stored, row):
         return True
     if amounts.is_current(instance, field):
         return False
-    own = vars(instance)[field.attname]
     return _may_build_on(old, own, field, is_listed) and differs(field, own, stored, row)
 
 
@@ -121,18 +122,37 @@ def _may_build_on(old: object, own: object, field: Any, is_listed: bool) -> bool
 
 def differs(field: Any, old: Any, stored: Any, row: Any) -> bool:
     """A value that the program has saved itself may differ from its stored form."""
-    if are_equal(old, stored):
+    if are_equal(old, stored) or _is_stored_as(field, old, stored, row.db):
         return False
     with suppress(Exception):  # a field of the application's may lack these conversions
         if isinstance(stored, Decimal):
             return bool(2 * abs(field.to_python(old) - stored) > Decimal(10) ** -field.decimal_places)
         if are_equal(field.to_python(old), stored):
             return False
-        row = row.filter(**{field.attname: old})
+        row = row.filter(**{field.attname: _for_lookup(field, old)})
         return (
             not (isinstance(old, (dict, list, tuple, float)) or not isinstance(old, type(stored))) or not row.exists()
         )
     return True
+
+
+def _for_lookup(field: Any, value: object) -> object:
+    """The lookup of an ArrayField cannot send members such as JSON by itself."""
+    from django.db.models import Value
+
+    return Value(value, output_field=field) if hasattr(field, "base_field") else value
+
+
+def _is_stored_as(field: Any, value: object, stored: object, using: str) -> bool:
+    """A field may change a value on its way to the database, as from "" to NULL."""
+    from django.db import connections
+
+    with suppress(Exception):  # from_db_value() may not take the form that is sent
+        sent = field.get_db_prep_save(value, connection := connections[using])
+        if hasattr(field, "from_db_value"):
+            sent = field.from_db_value(sent, None, connection)
+        return are_equal(sent, stored)
+    return False
 
 
 def _refuse_unseen(instance: Any, fields: Collection[Any]) -> None:
@@ -160,7 +180,7 @@ def _refuse_repeated_change(instance: Any, field: Any) -> None:
 
 def _refuse_change(instance: Any, field: Any) -> NoReturn:
     subject = f"{type(instance).__name__}.{field.name}"
-    if note_of(instance).times.get(field.attname) == 0:
+    if note_of(instance).times.get(field.attname, 0) < 0:
         raise OutdatedObject(
             f"{subject} has changed in the database, or in the object before it was pickled, so this save may undo a "
             "change; load the object after the lock, and repeat your edits on it, because refresh= would discard "
@@ -172,8 +192,8 @@ def _refuse_change(instance: Any, field: Any) -> NoReturn:
 def _refuse(change: str) -> NoReturn:
     raise OutdatedObject(
         f"{change} since the object was loaded, and this save would undo that; pass the object as refresh=[...], or "
-        "load it after the lock, and make your edits after that. If the cause is your own write, call "
-        "refresh_from_db() after it. If the save should overwrite the row, pass lock_only=True"
+        "load it after the lock, and make your edits after that. The cause may also be your own write or its trigger; "
+        "call refresh_from_db() after that write. If the save should overwrite the row, pass lock_only=True"
     )
 
 
