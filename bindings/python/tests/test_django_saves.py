@@ -485,7 +485,7 @@ def own_loose_claim(items, item):
     waiting.update(balance=70, status="running", seen=now())
 
 
-EARLIER_WRITES = [own_update, own_loose_claim, own_save]
+EARLIER_WRITES = [own_update, own_loose_claim]
 
 
 @each_dialect

@@ -159,10 +159,10 @@ def _before_receivers(send: Method, step: Method, model: type) -> Method:
 def _note_save(instance: Any, using: str, update_fields: Collection[str] | None) -> None:
     from django.db import connections
 
-    is_guarded = saves.is_guarded(connection := connections[using])
-    if loaded_fields.has_note(instance):
+    connection = connections[using]
+    if (is_guarded := saves.is_guarded(connection)) and loaded_fields.has_note(instance):
         fields, note = loaded_fields.fields_of(instance, update_fields), loaded_fields.note_of(instance)
-        own_writes.note_save(connection, instance, fields, note.values, is_guarded)
+        own_writes.note_save(connection, instance, fields, note.values)
     rollbacks.note_save(instance, connection, update_fields, is_guarded)
     loaded_fields.note_fields(instance, update_fields)
     if not hasattr(instance._meta, "holdfast"):

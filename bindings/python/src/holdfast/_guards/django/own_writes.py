@@ -105,15 +105,12 @@ def _is_small(value: object) -> bool:
     return value is _ANY or (isinstance(value, _SCALARS) and sys.getsizeof(value) <= _BYTES_MAX)
 
 
-def note_save(
-    connection: Any, instance: Any, fields: Iterable[Any], loaded: Mapping[str, object], is_locked: bool
-) -> None:
-    """Call this while `loaded` still has the values from before the save."""
+def note_save(connection: Any, instance: Any, fields: Iterable[Any], loaded: Mapping[str, object]) -> None:
+    """Call this under a lock, while `loaded` still has the values from before the save."""
     for field in fields:
         if field.attname in loaded and not field.primary_key:
             before, after = loaded[field.attname], vars(instance)[field.attname]
-            if is_locked or before is not after:
-                _add(connection, (field, instance.pk), before, after, is_claim=False, is_locked=is_locked)
+            _add(connection, (field, instance.pk), before, after, is_claim=False, is_locked=True)
 
 
 def note_filter(queryset: Any, filtered: Any, conditions: dict[str, Any]) -> None:
