@@ -70,7 +70,7 @@ final class HibernateRefresh {
         if (covered().isEmpty()) return true;
         HibernateStart.requirePrepared(session.getFactory());
         session.doWork(connection -> history.noteTenant(session));
-        if (covered().stream().noneMatch(this::isNamed) && snapshot.isNeedless(covered())) return true;
+        if (covered().stream().noneMatch(this::isNamed) && snapshot.canSpareReload(covered())) return true;
         try {
             boolean savesFirst = covered().stream().anyMatch(HibernateEntity::mayHaveUnsavedElements);
             boolean isSaved = savesFirst && saveChanges();

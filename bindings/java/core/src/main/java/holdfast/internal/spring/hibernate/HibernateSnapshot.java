@@ -29,7 +29,7 @@ final class HibernateSnapshot {
      * Tells whether the transaction has locked the rows of all these entities since it got their values. A reload could
      * then find no rival, but would open the snapshot.
      */
-    boolean isNeedless(List<HibernateEntity> entities) {
+    boolean canSpareReload(List<HibernateEntity> entities) {
         return HibernateInternals.origins(session) != null
                 && entities.stream().allMatch(this::isOutOfReach)
                 && isMysql()
