@@ -190,7 +190,6 @@ static hf__command *end_batch(hf__command *commands, const hf__server_info *serv
     hf__replicas   *replicas = &entry->endpoint->replicas;
     bool            takes_census = entry->config->replicas == HF__REPLICAS_REPORTED;
     wait_batch     *batch = calloc(1, sizeof *batch);
-    hf__command    *end = nullptr, *last;
 
     if (batch == nullptr)
         return nullptr;
@@ -201,13 +200,13 @@ static hf__command *end_batch(hf__command *commands, const hf__server_info *serv
     batch->outcome.deadline_us = HF_NEVER_US;
     hf__wait_entry_begin_batch(entry);
     add_members(batch, commands);
-    if (batch->outcome.asked > 0)
-        end = wait_command(batch);
-    if (!takes_census)
-        return end;
-    last = end;
-    end = census_command(batch, server);
-    end->next = last;
+    if (!takes_census) /* a client with replicas=0 makes no batch */
+        return wait_command(batch);
+
+    hf__command *wait = batch->outcome.asked > 0 ? wait_command(batch) : nullptr;
+    hf__command *end = census_command(batch, server);
+
+    end->next = wait;
     return end;
 }
 
