@@ -1334,17 +1334,21 @@ BEGIN
 END
 ----
 -- Locks the gate shared, or inserts it. As in holdfast_await_turn, only the caller that has the turnstile waits with an INSERT.
+-- If the inserter rolls back, each shared wait for the gate leaves a gap lock, even at READ COMMITTED, and two of those deadlock.
+-- So the others wait for the row only after a second, when the server must see their wait to find a real deadlock.
 CREATE PROCEDURE IF NOT EXISTS holdfast_pass_gate(digest VARBINARY(32), deadline DATETIME(3), OUT had_gate BOOLEAN)
 passing: BEGIN
     DECLARE gate VARBINARY(51) DEFAULT CONCAT(_binary'#holdfast-readers-', digest, _binary'~');
-    DECLARE misses INT DEFAULT 0;
+    DECLARE pauses, misses INT DEFAULT 0;
     DECLARE CONTINUE HANDLER FOR 1062 SET had_gate = TRUE; -- the INSERT has locked it shared
     DECLARE CONTINUE HANDLER FOR 1178, 1305 BEGIN END; -- MariaDB refuses savepoints after a read of an Aria table
 
     SET had_gate = FALSE, @holdfast_turnstile = CONCAT('holdfast_gate_', CRC32(DATABASE()), '_', HEX(UNHEX(digest)));
     waiting: WHILE misses < 100 AND NOT GET_LOCK(@holdfast_turnstile, 0) DO
-        DO SLEEP(0.005);
-        IF GET_LOCK(@holdfast_turnstile, 0) THEN
+        SET pauses = pauses + 1 + SLEEP(0.005);
+        IF pauses < 200 AND UTC_TIMESTAMP(3) < deadline THEN
+            ITERATE waiting;
+        ELSEIF GET_LOCK(@holdfast_turnstile, 0) THEN
             LEAVE waiting;
         END IF;
         CALL holdfast_wait_until(deadline);

@@ -302,6 +302,33 @@ def test_a_first_reader_that_times_out_and_commits_leaves_no_gate(old: Session, 
     assert (new.balance(), new.count("holdfast_done")) == (10, 0)
 
 
+@only("mysql")
+def test_the_readers_that_wait_for_a_first_one_survive_its_rollback(connect: Connect, new: Session) -> None:
+    """A deadlock remains possible after a long wait, which a busy machine can cause in a single round."""
+
+    def buy(session: Session, event: str) -> bool:
+        session.begin("READ COMMITTED")
+        session("INSERT INTO account VALUES (?, 0)", random.randrange(2, 2**31))
+        try:
+            share(session, event)
+        except Exception as error:
+            assert re.search(RETRY, str(error))
+            session.rollback()
+            return False
+        session("COMMIT")
+        return True
+
+    buyers, rounds = [connect() for _ in range(4)], []
+    with ThreadPoolExecutor(len(buyers)) as pool:
+        for event in (f"event:{number}" for number in range(8)):
+            read(new, event)
+            sales = [pool.submit(buy, each, event) for each in buyers]
+            time.sleep(0.2)
+            new.rollback()
+            rounds.append(all([sale.result() for sale in sales]))
+    assert rounds.count(True) >= 5
+
+
 def test_a_reader_that_rolled_back_or_had_another_name_refuses_no_writer(old: Session, new: Session) -> None:
     use_once(old, NAME, "other")
     open_snapshot(new)
@@ -412,6 +439,8 @@ def test_pruning_does_not_hide_a_reader_from_a_writer(old: Session, new: Session
 def test_a_crowd_of_buyers_and_auditors_beside_the_pruning(connect: Connect, new: Session, level: str) -> None:
     """Each buyer adds to its quota under the shared event. An auditor moves the quotas into the event's row."""
     new("INSERT INTO account VALUES (2, 0), (3, 0), (4, 0)")
+    if IS_MYSQL:  # after a rollback, the waiters for several new names can deadlock
+        use_once(new, "event", "quota:2", "quota:3", "quota:4")
 
     def add(session: Session, row: int, amount: int) -> None:
         [(balance,)] = session("SELECT balance FROM account WHERE id = ?", row)
