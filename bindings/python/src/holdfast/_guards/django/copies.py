@@ -6,7 +6,6 @@ import copyreg
 from typing import Any
 from weakref import WeakKeyDictionary
 
-from ..._native import steady_ns
 from . import loaded_fields
 from .loaded_fields import ATTRIBUTES
 
@@ -45,4 +44,4 @@ def note_restored(instance: Any) -> None:
         if note := _notes.pop(state, None):
             state.holdfast_loaded, state.holdfast_load = note
         else:
-            loaded_fields.note_present(instance, -steady_ns())
+            loaded_fields.note_unpickled(instance)

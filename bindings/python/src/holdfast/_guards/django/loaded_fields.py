@@ -32,6 +32,13 @@ class Note(NamedTuple):
     times: dict[str, int]  # a pickle has the negative time of its unpickling, since its load may be of any age
     undone: dict[str, Any]  # the amounts whose save was rolled back. The object still has them
 
+    def loaded_at(self, name: str) -> int:
+        """Return when the field got its value in this process, or 0."""
+        return abs(self.times.get(name, 0))
+
+    def is_from_pickle(self, name: str) -> bool:
+        return self.times.get(name, 0) < 0
+
 
 def keep(value: Any) -> object:
     """A file refers to its object. An expression such as F() has no value, which is kept as Ellipsis."""
@@ -91,6 +98,10 @@ def note_present(instance: Any, time: int) -> None:
     state, load = instance._state, raw_note_in(instance._state)[1]
     state.holdfast_loaded = kept_row([own[name] for name in names])
     state.holdfast_load = Load(names, time, load and load.peers)
+
+
+def note_unpickled(instance: Any) -> None:
+    note_present(instance, -steady_ns())
 
 
 def note_fields(instance: Any, names: Collection[str] | None) -> None:

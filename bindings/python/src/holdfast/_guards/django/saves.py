@@ -100,12 +100,12 @@ def has_its_row(instance: Any) -> bool:
 
 
 def _would_undo(connection: Any, instance: Any, field: Any, stored: Any, row: Any, is_listed: bool) -> bool:
-    old, loaded_at = old_value(instance, field.attname), note_of(instance).times.get(field.attname, 0)
+    old, loaded_at = old_value(instance, field.attname), note_of(instance).loaded_at(field.attname)
     if not differs(field, old, stored, row):
         return False
     own = vars(instance)[field.attname]
     only_sure = _may_build_on(old, own, field, is_listed=False)
-    written = own_writes.last_value(connection, (field, instance.pk), old, abs(loaded_at), only_sure)
+    written = own_writes.last_value(connection, (field, instance.pk), old, loaded_at, only_sure)
     if written is ... or differs(field, written, stored, row):
         return True
     if amounts.is_current(instance, field):
@@ -180,7 +180,7 @@ def _refuse_repeated_change(instance: Any, field: Any) -> None:
 
 def _refuse_change(instance: Any, field: Any) -> NoReturn:
     subject = f"{type(instance).__name__}.{field.name}"
-    if note_of(instance).times.get(field.attname, 0) < 0:
+    if note_of(instance).is_from_pickle(field.attname):
         raise OutdatedObject(
             f"{subject} has changed in the database, or in the object before it was pickled, so this save may undo a "
             "change; load the object after the lock, and repeat your edits on it, because refresh= would discard "
