@@ -67,14 +67,15 @@ final class HibernateRefresh {
 
     /** Returns false if unsaved changes have kept it from reloading all that is stale. */
     boolean run() {
-        if (covered().isEmpty()) return true;
+        List<HibernateEntity> loaded = covered();
+        if (loaded.isEmpty()) return true;
         HibernateStart.requirePrepared(session.getFactory());
         session.doWork(connection -> history.noteTenant(session));
-        if (covered().stream().noneMatch(this::isNamed) && snapshot.canSpareReload(covered())) return true;
+        if (loaded.stream().noneMatch(this::isNamed) && snapshot.canSpareReload(loaded)) return true;
         try {
-            boolean savesFirst = covered().stream().anyMatch(HibernateEntity::mayHaveUnsavedElements);
+            boolean savesFirst = loaded.stream().anyMatch(HibernateEntity::mayHaveUnsavedElements);
             boolean isSaved = savesFirst && saveChanges();
-            compare(covered(), isSaved);
+            compare(savesFirst ? covered() : loaded, isSaved); // a flush can add and remove entities
             boolean canReload = stale.isEmpty() || isSaved || saveChanges();
             deleted.forEach(this::forget);
             if (!canReload && occasion == Occasion.AFTER_LOCK) newVersions.forEach(each -> refuse(each.entity()));
