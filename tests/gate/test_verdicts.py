@@ -60,3 +60,9 @@ def test_the_option_allows_no_failure(run_plan):
 def test_the_gate_has_the_settled_tests(run_plan):
     ended = run_plan(1, suite="settled")
     assert ended.returncode == 1 and "the end of the failed stage settled" in ended.stdout, ended.stdout
+
+
+@pytest.mark.parametrize("suite", ["services", "month"])
+def test_the_full_run_counts_the_stages_before_its_lanes(run_plan, suite):
+    ended = run_plan(1, "--full", suite=suite)
+    assert ended.returncode == 1 and f"the end of the failed stage {suite}" in ended.stdout, ended.stdout
