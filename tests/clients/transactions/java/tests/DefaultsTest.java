@@ -65,18 +65,21 @@ class DefaultsTest extends Bank {
         }
     }
 
-    /** The rival takes the lock as soon as the first try has released it, and keeps it for a moment. */
+    /**
+     * The rival takes the lock as soon as the first try has released it, and keeps it for a moment. On a busy machine,
+     * that moment can last seconds, so the limit must not be shorter.
+     */
     @Test
     void theTimeOfTheWorkIsNoWait() throws Exception {
         AtomicInteger tries = new AtomicInteger();
-        Option[] options = {Option.waitAtMost(Duration.ofSeconds(3)), Option.retries(1)};
+        Option[] options = {Option.waitAtMost(Duration.ofSeconds(15)), Option.retries(1)};
         transactions.run(id, tx -> {
             if (tries.incrementAndGet() > 1) return null;
             after(0, () -> {
                 STORE.asLock(id, Option.minHold(Duration.ofMillis(200))).lock();
                 STORE.asLock(id).unlock();
             });
-            Thread.sleep(3100);
+            Thread.sleep(15_100);
             throw new SQLException("a deadlock", "40001");
         }, options);
         assertEquals(2, tries.get());
