@@ -119,6 +119,7 @@ public class Driver {
 
     // Redisson waits for a replica only if its configuration names that replica.
     static Config redissonConfig(URI master) throws IOException {
+        int timeoutMs = 60_000; // on a busy machine, a crowd can exceed Redisson's default of 3 s
         var config = new Config();
         try (var socket = new Socket(master.getHost(), master.getPort())) {
             socket.getOutputStream().write("INFO replication\r\nQUIT\r\n".getBytes(UTF_8));
@@ -127,9 +128,10 @@ public class Driver {
             if (replica.find()) {
                 config.useMasterSlaveServers()
                         .setMasterAddress(master.toString())
-                        .addSlaveAddress("redis://127.0.0.1:" + replica.group(1));
+                        .addSlaveAddress("redis://127.0.0.1:" + replica.group(1))
+                        .setTimeout(timeoutMs);
             } else {
-                config.useSingleServer().setAddress(master.toString());
+                config.useSingleServer().setAddress(master.toString()).setTimeout(timeoutMs);
             }
         }
         return config;

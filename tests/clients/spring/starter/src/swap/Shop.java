@@ -45,7 +45,7 @@ final class Shop implements AutoCloseable {
         manager = context.getBean(PlatformTransactionManager.class);
         store = context.getBean(Store.class);
         Config config = new Config();
-        config.useSingleServer().setAddress(url).setConnectionMinimumIdleSize(2);
+        config.useSingleServer().setAddress(url).setConnectionMinimumIdleSize(2).setTimeout(60_000);
         redisson = Redisson.create(config);
         jdbc.execute("CREATE TABLE counter (id INT PRIMARY KEY, n INT NOT NULL)");
         jdbc.execute("CREATE TABLE journal (run INT, step INT, counter INT, PRIMARY KEY (run, step))");
