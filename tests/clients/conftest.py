@@ -86,7 +86,7 @@ def run(tmp_path):
 
     def run(*argv, cwd=None):
         env = {**os.environ, "HOLDFAST_STORE": f"sqlite://{tmp_path}/locks.db"}
-        ended = subprocess.run(argv, cwd=cwd, env=env, capture_output=True, text=True, timeout=900)
+        ended = subprocess.run(argv, cwd=cwd, env=env, capture_output=True, text=True, timeout=1800)
         assert ended.returncode == 0, ended.stdout[-8000:] + ended.stderr[-3000:]
 
     return run

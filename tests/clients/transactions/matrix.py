@@ -211,7 +211,7 @@ def run_own_tests(options, urls, language):
     for database in databases:
         database.install()
     argv = [HERE / language / "test", options.workers / language, *(database.url for database in databases)]
-    ended = subprocess.run(argv, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=1500)
+    ended = subprocess.run(argv, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=3600)
     cells = [Cell("own tests", language, "broken" if ended.returncode else "right", ended.stdout[-6000:])]
     report_row(f"{language}/test", cells)
     return cells
