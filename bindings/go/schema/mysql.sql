@@ -1340,7 +1340,6 @@ CREATE PROCEDURE IF NOT EXISTS holdfast_pass_gate(digest VARBINARY(32), deadline
 passing: BEGIN
     DECLARE gate VARBINARY(51) DEFAULT CONCAT(_binary'#holdfast-readers-', digest, _binary'~');
     DECLARE pauses, misses INT DEFAULT 0;
-    DECLARE CONTINUE HANDLER FOR 1062 SET had_gate = TRUE; -- the INSERT has locked it shared
     DECLARE CONTINUE HANDLER FOR 1178, 1305 BEGIN END; -- MariaDB refuses savepoints after a read of an Aria table
 
     SET had_gate = FALSE, @holdfast_turnstile = CONCAT('holdfast_gate_', CRC32(DATABASE()), '_', HEX(UNHEX(digest)));
@@ -1362,8 +1361,10 @@ passing: BEGIN
         SET misses = misses + 1;
     END WHILE;
     CALL holdfast_wait_until(deadline);
+    -- This locks an existing gate shared. A handler would let "Duplicate entry" escape from a call that MariaDB cancels.
     /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
-    INSERT INTO holdfast_done VALUES (gate, '-', '-', 0, '9999-01-01');
+    INSERT IGNORE INTO holdfast_done VALUES (gate, '-', '-', 0, '9999-01-01');
+    SET had_gate = ROW_COUNT() = 0;
     DO RELEASE_LOCK(@holdfast_turnstile);
 END
 ----

@@ -6,16 +6,17 @@ import re
 import secrets
 import time
 from collections import Counter
-from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
+from concurrent.futures import ThreadPoolExecutor, wait
+from contextlib import closing, suppress
 from typing import NamedTuple
 
 import pytest
 from database import Session
 from protection import IS_MYSQL
 from support import RESOURCE, eventually
+from test_install import only
 from test_lock import digest, locked
-from test_shared import RETRY, SNAPSHOT_LEVELS, age, prune, share
+from test_shared import RETRY, SNAPSHOT_LEVELS, age, prune, read, share, use_once
 
 EVENTS = range(4)  # the crowd moves from one to the next, and so races for each name's first use
 AUDIT, QUOTAS = 0, (1, 2, 3)
@@ -133,3 +134,25 @@ def test_the_rows_are_in_order_and_no_lock_is_left(url: str, new: Session, level
     for event in EVENTS:
         check_order([each for each in entries if each.event == event])
     check_that_no_lock_is_left(new)
+
+
+@only("mysql")
+def test_a_cancelled_reader_reports_no_duplicate_key(url: str, new: Session) -> None:
+    """A program may take that error for the sign that its own row exists already."""
+    names = [f"event:{event}" for event in range(20)]
+    use_once(new, *names)
+    reader = Session(url)
+    [(process,)] = reader("SELECT CONNECTION_ID()")
+
+    def read_until_cancelled() -> None:
+        while True:
+            reader("end_work", "-", 0)
+            reader.rollback()
+            read(reader, *names)("COMMIT")
+
+    with closing(reader.connection), ThreadPoolExecutor(1) as thread:
+        for _ in range(300):
+            run = thread.submit(read_until_cancelled)
+            while not wait([run], timeout=random.uniform(0, 0.01)).done:
+                new(f"KILL QUERY {process}")
+            assert re.search(EXPECTED, str(run.exception()))
