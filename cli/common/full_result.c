@@ -23,12 +23,11 @@ void full_result_mark_whole(hf_client *client, const char *name, int64_t pid, in
     hf_free(lock);
 }
 
-void full_result_forget(hf_client *client, const char *name, int64_t pid)
+int full_result_forget(hf_client *client, const char *name, int64_t pid, hf_error *err)
 {
     char companion[HF_NAME_MAX + 1];
 
-    /* The work is done, and a failure here must not keep it from being marked. */
-    (void)mark_forget(client, companion_name(name, COMPANION_WHOLE, pid, companion), HF_NOWAIT, NULL);
+    return mark_forget(client, companion_name(name, COMPANION_WHOLE, pid, companion), HF_NOWAIT, err);
 }
 
 static bool copy_done(const hf_mark *mark, void *done)
@@ -37,11 +36,11 @@ static bool copy_done(const hf_mark *mark, void *done)
     return false;
 }
 
-int full_result_is_whole(hf_client *client, const char *name, const hf_holder *writer, bool *is_whole, hf_error *err)
+int full_result_is_whole(hf_client *client, const char *name, int64_t pid, bool *is_whole, hf_error *err)
 {
     char companion[HF_NAME_MAX + 1];
 
     *is_whole = false;
-    companion_name(name, COMPANION_WHOLE, writer->pid, companion);
+    companion_name(name, COMPANION_WHOLE, pid, companion);
     return hf_list_marks(client, companion, copy_done, is_whole, err);
 }

@@ -16,11 +16,10 @@
  * result only counts as cut. */
 void full_result_mark_whole(hf_client *client, const char *name, int64_t pid, int64_t keep_ms);
 
-/* Takes back what an earlier process with this process id has said. */
-void full_result_forget(hf_client *client, const char *name, int64_t pid);
+/* Takes back what an earlier process with this process id has said. Returns the status of hf_forget(). */
+[[nodiscard]] int full_result_forget(hf_client *client, const char *name, int64_t pid, hf_error *err);
 
-/* Returns HF_OK, or the store's failure. `writer` is the holder of the work's mark. */
-[[nodiscard]] int full_result_is_whole(hf_client *client, const char *name, const hf_holder *writer, bool *is_whole,
-                                       hf_error *err);
+/* Returns HF_OK, or the store's failure. For a stored result, `pid` is that of its mark's holder. */
+[[nodiscard]] int full_result_is_whole(hf_client *client, const char *name, int64_t pid, bool *is_whole, hf_error *err);
 
 #endif

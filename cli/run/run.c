@@ -145,6 +145,12 @@ static void refresh_lease(struct run *run)
 /* Runs the command under the lock and releases it. Returns the exit code. */
 static int execute(struct run *run, struct outcome *outcome)
 {
+    int code = result_prepare(run);
+
+    if (code >= 0) {
+        release_lock(run, outcome);
+        return options_code(&run->options, code);
+    }
     log_flush(FLUSH_MS); /* so that the messages so far precede the command's output */
     refresh_lease(run);
     run_supervise(run, outcome);

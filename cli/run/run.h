@@ -104,6 +104,9 @@ void periodic_note_exit(const struct run *run, const struct outcome *outcome);
 /* result.c: the relay records the result, and notices lost output. A terminal needs it only for the result. */
 bool result_needs_relay(const struct run_options *options);
 
+/* result.c: call it under the lock, before the command starts. Returns -1, or the exit code of a failure. */
+[[nodiscard]] int result_prepare(struct run *run);
+
 /* result.c: returns the length of the result. Work that is done is marked even without its output. */
 size_t result_collect(struct run *run);
 

@@ -126,7 +126,7 @@ int handle_check_result(struct handle *handle, hf_client *client, hf_error *err)
     hf_error  failure;
     bool      is_whole;
 
-    if (full_result_is_whole(client, period.name, &err->holder, &is_whole, &failure) != HF_OK)
+    if (full_result_is_whole(client, period.name, err->holder.pid, &is_whole, &failure) != HF_OK)
         *err = failure;
     handle->is_cut = !is_whole;
     return err->status;
@@ -136,7 +136,7 @@ int handle_complete(struct handle *handle, hf_client *client, int64_t pid, const
 {
     if (result->length == HF_RESULT_MAX) {
         hf_period period = period_of(handle);
-        full_result_forget(client, period.name, pid);
+        (void)full_result_forget(client, period.name, pid, NULL); /* an earlier mark is right too, but ends sooner */
         full_result_mark_whole(client, period.name, pid, keep_ms_of(handle, &period));
     }
     return hf_complete(handle->lock, result->data, result->length, err);

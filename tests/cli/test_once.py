@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import signal
+import sqlite3
 
 import pytest
 
@@ -102,6 +103,25 @@ def test_binary_output_passes_whole_and_its_beginning_is_kept(sandbox, size):
     again = sandbox.run(*ONCE, "--result", "n", "false")
     assert (again.code, again.out) == (81 if size > LIMIT else 0, data[:LIMIT])
     assert sandbox.code(*ONCE, "n", "false") == 0
+
+
+@pytest.mark.parametrize("store_fails", [False, True])
+def test_an_earlier_run_with_the_same_pid_does_not_make_a_cut_result_whole(sandbox, store_fails):
+    assert sandbox.code(*ONCE, "--result", "n", "true") == 0
+    assert sandbox.code("forget", "n") == 0
+    first = sandbox.hold("n", subcommand="once", script=f"{AWAIT_GO}; false")
+    second = sandbox.start(*ONCE, "--result", "n", "-c", f": >began; head -c {LIMIT + 1} /dev/zero")
+    sandbox.await_waiter("n")
+    with contextlib.closing(sqlite3.connect(sandbox.path("locks.db"), timeout=60, isolation_level=None)) as db:
+        companion = f"n#holdfast-whole-{second.pid}".encode()
+        assert db.execute("UPDATE holdfast_mark SET name = ? WHERE instr(name, 'whole')", [companion]).rowcount == 1
+        if store_fails:
+            db.execute("CREATE TRIGGER fail BEFORE DELETE ON holdfast_mark WHEN instr(old.name, 'whole') "
+                       "BEGIN SELECT RAISE(FAIL, 'no'); END")
+    sandbox.touch("go")
+    assert sandbox.wait(first) == 1
+    assert (sandbox.wait(second) == 0) == os.path.exists(sandbox.path("began")) == (not store_fails)
+    assert sandbox.code(*ONCE, "--result", "n", "false") == (1 if store_fails else 81)
 
 
 def test_a_result_that_was_not_recorded_is_no_success(sandbox):

@@ -21,6 +21,26 @@ bool result_needs_relay(const struct run_options *options)
     return options->mode == MODE_ONCE && (options->result || !isatty(STDOUT_FILENO));
 }
 
+/* In a container, every run may have the same process id. Once the work is done, it would be too late to fail. */
+int result_prepare(struct run *run)
+{
+    hf_error err;
+    bool     is_whole;
+
+    if (!run->options.result)
+        return -1;
+    hf_period period = once_period(run);
+    int       status = full_result_is_whole(run->client, period.name, getpid(), &is_whole, &err);
+    if (status == HF_OK && is_whole)
+        status = full_result_forget(run->client, period.name, getpid(), &err);
+    if (status == HF_OK)
+        return -1;
+    log_message("the command was not started, because an earlier result of %s cannot be cleared: %s", run->escaped_name,
+                err.text);
+    hf_once_set_exit(run->lock, exit_code_of(status), 0);
+    return exit_code_of(status);
+}
+
 size_t result_collect(struct run *run)
 {
     int length = run->relay.page != NULL ? relay_record(&run->relay) : 0;
@@ -30,7 +50,6 @@ size_t result_collect(struct run *run)
     if (length > 0 && length < HF_RESULT_MAX)
         return (size_t)length;
     hf_period period = once_period(run);
-    full_result_forget(run->client, period.name, getpid());
     if (length == 0 || length == HF_RESULT_MAX)
         full_result_mark_whole(run->client, period.name, getpid(),
                                MAX(run->options.keep_ms, period.end_ms - clock_epoch_ms()));
@@ -80,7 +99,7 @@ static bool is_whole(const struct run *run, const hf_holder *writer)
     hf_period period = once_period(run);
     bool      whole;
 
-    return full_result_is_whole(run->client, period.name, writer, &whole, NULL) == HF_OK && whole;
+    return full_result_is_whole(run->client, period.name, writer->pid, &whole, NULL) == HF_OK && whole;
 }
 
 int result_check_output(int error)
