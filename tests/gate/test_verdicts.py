@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 """The verdicts of .ci/run, in a tree whose suites do nothing but exit."""
 import os
+import re
 import shutil
 import subprocess
 from pathlib import Path
@@ -55,6 +56,12 @@ def test_the_option_allows_a_skipped_stage(run_plan, plan):
 def test_the_option_allows_no_failure(run_plan):
     ended = run_plan(1, "--allow-skips")
     assert ended.returncode == 1 and "the end of the failed stage" in ended.stdout, ended.stdout
+
+
+def test_each_stage_runs_once_although_the_lanes_share_processes(run_plan):
+    ended = run_plan(0, "--full")
+    begun = re.findall(r"^######## (\w+)$", ended.stdout, re.MULTILINE)
+    assert len(begun) == len(set(begun)) and f"stages: {len(begun)} passed, 0 skipped" in ended.stdout, ended.stdout
 
 
 def test_the_gate_has_the_settled_tests(run_plan):
