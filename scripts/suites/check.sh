@@ -175,7 +175,7 @@ print("server", pymysql.connect(host=url.hostname, port=url.port, user=url.usern
     check_python -k 'mysql and (test_service or test_lock_in or test_protected or test_take_over)'
     use_own_folder "mysql-$version"
     check_transactions --quick --mysql
-    check_spring_starter --newest
+    check_spring_starter --mysql
 }
 
 # ---- Compatibility ----
@@ -288,15 +288,16 @@ check_workflow() {
 # ---- Other builds ----
 
 # AddressSanitizer and UndefinedBehaviorSanitizer. With --quick, only the core, the agent and two stores.
-# The examples do nothing that the other tests do not.
+# The examples do nothing that the other tests do not, and some tests of the guards only send SQL.
 check_asan() {
+    local only_sql='^guards-(pgbouncer|.*-(entries|lock|shared|snapshot|sweep|take-over)$)'
     configure_preset asan
     if [ "${1:-}" = --quick ]; then
         build_preset asan holdfast_cli with_store tests-unit test_conformance-{sqlite,redis}
         all_of_ctest build-asan -R '^(unit-.*|conformance-(sqlite|redis)|cli-serve)$' -LE '^long$'
     else
         build_preset asan
-        all_of_ctest build-asan -LE "^(examples|install|$left_out_label)\$" "$@"
+        all_of_ctest build-asan -LE "^(examples|install|$left_out_label)\$" -E "$only_sql" "$@"
     fi
 }
 
