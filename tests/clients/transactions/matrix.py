@@ -195,6 +195,8 @@ def run_together(options, urls, rows, server, name):
     libraries = {language: library for language, library, at in reversed(rows) if at == server}
     if len(libraries) < 2 or (name == "old-mysql" and server != "mysql"):
         return []
+    if name == "old-mysql" and "python" in libraries:
+        libraries["python"] = "dbapi"  # Django refuses such a server by itself
     database = Database(urls[server])
     database.install()
     benches = [Bench(language, library, database, options) for language, library in libraries.items()]
