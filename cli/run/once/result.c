@@ -31,6 +31,8 @@ int result_prepare(struct run *run)
         return -1;
     hf_period period = once_period(run);
     int       status = full_result_is_whole(run->client, period.name, getpid(), &is_whole, &err);
+    if (status == HF_EREFUSED) /* a login that may not read the companion, as on Kubernetes, never trusts it */
+        return -1;
     if (status == HF_OK && is_whole)
         status = full_result_forget(run->client, period.name, getpid(), &err);
     if (status == HF_OK)

@@ -348,6 +348,14 @@ def test_a_narrow_role_serves_doctor_and_listings(user: User, namespace: Namespa
         assert ended.returncode == 0, ended.stdout
 
 
+def test_a_narrow_role_serves_a_result(user: User, namespace: Namespace) -> None:
+    user.use(namespace.kubeconfig({"token": namespace.new_account("app")}))
+    namespace.grant(namespace.user_of("app"), resourceNames=["job"])
+    for word in "first", "second":
+        ended = user.holdfast("once", "--store", "kubernetes:", "--keep", "1d", "--result", "job", "--", "echo", word)
+        assert (ended.returncode, ended.stdout) == (0, "first\n")
+
+
 def test_a_listing_is_refused_rather_than_incomplete(user: User, namespace: Namespace) -> None:
     user.use(namespace.kubeconfig({"token": namespace.new_account("app")}))
     namespace.grant(namespace.user_of("app"), ["get"])
