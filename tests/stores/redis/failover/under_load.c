@@ -88,10 +88,12 @@ static void await_confirmations(void)
     assert_within(60000, atomic_load(&confirmations) >= enough);
 }
 
+/* Linux may let the two ends of a socket buffer 36 MB. */
 static void freeze(redis_server *master, redis_server *replica)
 {
     redis_stop(replica);
-    redis_do(master, "EVAL %s 1 " TAG "flood", "for _ = 1, 24 do redis.call('SET', KEYS[1], string.rep('x', 1e6)) end");
+    redis_do(master, "EVAL %s 1 " TAG "flood",
+             "local megabyte = ('x'):rep(1000):rep(1000) for _ = 1, 48 do redis.call('SET', KEYS[1], megabyte) end");
 }
 
 /* With Sentinels there are two replicas, and the crowd goes on after the first has frozen. */
@@ -108,9 +110,11 @@ static int fail_over(topology *t)
     sleep_ms(500);
     atomic_store(&is_over, true);
     redis_kill(master);
-    for (int i = 0; i < count; i++)
-        redis_cont(replicas[i]);
-    return topology_await_promotion(t, old);
+    /* A Sentinel chooses among the replicas that answer, so the one that lags must not wake first. */
+    redis_cont(replicas[count - 1]);
+    int promoted = topology_await_promotion(t, old);
+    redis_cont(replicas[0]);
+    return promoted;
 }
 
 static int count_missing(redis_server *master, const caller *c, int *confirmed)
