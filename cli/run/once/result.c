@@ -21,7 +21,8 @@ bool result_needs_relay(const struct run_options *options)
     return options->mode == MODE_ONCE && (options->result || !isatty(STDOUT_FILENO));
 }
 
-/* In a container, every run may have the same process id. Once the work is done, it would be too late to fail. */
+/* An earlier run with this process id, as in a container, may have marked its result as whole. That mark must go before
+ * the work begins, because afterwards it would be too late to fail. */
 int result_prepare(struct run *run)
 {
     hf_error err;

@@ -88,7 +88,7 @@ static void await_confirmations(void)
     assert_within(60000, atomic_load(&confirmations) >= enough);
 }
 
-/* Linux may let the two ends of a socket buffer 36 MB. */
+/* The flood must exceed the buffers of the replica's connection, which can hold 36 MB on Linux. */
 static void freeze(redis_server *master, redis_server *replica)
 {
     redis_stop(replica);
