@@ -3,6 +3,7 @@
 
 import secrets
 from concurrent.futures import ThreadPoolExecutor
+from itertools import cycle, islice
 
 import pytest
 from database import LEVELS, Session, apply_schema, blocked, dump
@@ -40,22 +41,27 @@ def add_old_guards(session, count):
         session(f"UPDATE holdfast_guards SET used_at = '{EXPIRED}' WHERE stamp = ''")
 
 
-def use_many_names(session):
-    """So many that the commit is all but certain to prune."""
-    lock(session, *(secrets.token_hex(8) for _ in range(4000)))
+def use_many_names(session, count=4000):
+    """With 4000, the commit is all but certain to prune."""
+    lock(session, *(secrets.token_hex(8) for _ in range(count)))
 
 
-def sweep(session, level=""):
+def sweep(session, level="", names=4000):
     if IS_MYSQL:
         session("CALL holdfast_sweep()")
     else:
         session.begin(level)
-        use_many_names(session)
+        use_many_names(session, names)
         session("COMMIT")
 
 
-def sweep_until(session, condition, level=""):
-    eventually(lambda: sweep(session, level) or condition())
+def sweep_until(condition, *sessions):
+    """The sessions take turns. On PostgreSQL a sweep begins at a page chosen by chance, so the limit is a count."""
+    for session in islice(cycle(sessions), 1000):
+        sweep(session, names=300)
+        if condition():
+            return
+    pytest.fail("old rows are left after 1000 sweeps")
 
 
 @pytest.fixture(autouse=True)
@@ -70,9 +76,8 @@ def test_it_reaches_each_old_row_among_many_that_are_kept(old, new):
     add_old_guards(new, 3000)
     new.guard(stamp(2))
     new.age_guards(0 if IS_MYSQL else 7.9)
-    sessions = [old, new]  # each goes on where the other has stopped
     old_guards = "holdfast_guards WHERE " + ("used_s = 1" if IS_MYSQL else f"used_at <= '{EXPIRED}'")
-    eventually(lambda: sessions.reverse() or sweep(sessions[0]) or new.count(OLD_MARKS) + new.count(old_guards) == 0)
+    sweep_until(lambda: new.count(OLD_MARKS) + new.count(old_guards) == 0, new, old)
     assert new.count(f"holdfast_done WHERE expires_at = '{KEPT}'") == 20_000
     with refused("LK001"):
         new.guard(stamp(1))
@@ -81,7 +86,7 @@ def test_it_reaches_each_old_row_among_many_that_are_kept(old, new):
 def test_it_passes_over_rows_that_are_in_use(old, new):
     add_marks(new, "old", 50, EXPIRED)
     with Entry("open", old, ["-"], key="7 old").transaction():
-        sweep_until(new, lambda: new.count(OLD_MARKS) == 1)
+        sweep_until(lambda: new.count(OLD_MARKS) == 1, new)
     assert new("result", "7 old")
 
 
@@ -157,7 +162,7 @@ def test_it_needs_no_right_to_delete(new):
     if IS_MYSQL:
         new(f"GRANT EXECUTE ON PROCEDURE holdfast_sweep TO {url.split('//')[1].split('@')[0]}")
     add_marks(new, "old", 50, EXPIRED)
-    sweep_until(Session(url), lambda: new.count(OLD_MARKS) == 0)
+    sweep_until(lambda: new.count(OLD_MARKS) == 0, Session(url))
 
 
 @pytest.mark.parametrize("call", ["guard", "lock", "key"])
