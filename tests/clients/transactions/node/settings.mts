@@ -35,3 +35,8 @@ export function mysqlAddress({ url, charset }: Target) {
 export function mysqlSettings(target: Target) {
   return { ...mysqlAddress(target), connectionLimit: POOL_SIZE };
 }
+
+/** By default, this driver allows 1 s to connect and 10 s in the pool's queue, which is too short on a busy machine. */
+export function mariadbSettings(target: Target) {
+  return { ...mysqlSettings(target), connectTimeout: 60_000, acquireTimeout: 120_000 };
+}

@@ -2,7 +2,7 @@
 import { createPool, type Pool, type PoolConnection } from 'mariadb';
 import type { Library, Target } from '../library.mjs';
 import { transactByHand } from '../manual.mjs';
-import { mysqlSettings } from '../settings.mjs';
+import { mariadbSettings } from '../settings.mjs';
 
 async function read(db: Pool | PoolConnection, id: string): Promise<number> {
   const rows = await db.query('SELECT balance FROM account WHERE id = ?', [id]);
@@ -10,7 +10,7 @@ async function read(db: Pool | PoolConnection, id: string): Promise<number> {
 }
 
 export function connect(target: Target): Library<PoolConnection> {
-  const pool = createPool(mysqlSettings(target));
+  const pool = createPool(mariadbSettings(target));
   return {
     database: pool,
     begin: pool,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 import type { Prisma, PrismaClient } from 'prisma-postgresql';
 import type { Library, Target } from '../library.mjs';
-import { mysqlSettings, pgSettings } from '../settings.mjs';
+import { mariadbSettings, pgSettings } from '../settings.mjs';
 
 /** Prisma's default of 5 s would end a transaction that pauses, or that waits for another one. */
 const transactionOptions = { timeout: 120_000, maxWait: 120_000 };
@@ -11,7 +11,7 @@ async function clientOf(target: Target): Promise<PrismaClient> {
   if (target.isMysql) {
     const { PrismaMariaDb } = await import('@prisma/adapter-mariadb');
     const { PrismaClient } = await import('prisma-mysql');
-    const adapter = new PrismaMariaDb(mysqlSettings(target), { useTextProtocol: true });
+    const adapter = new PrismaMariaDb(mariadbSettings(target), { useTextProtocol: true });
     return new PrismaClient({ adapter, transactionOptions }) as never;
   }
   const { PrismaPg } = await import('@prisma/adapter-pg');

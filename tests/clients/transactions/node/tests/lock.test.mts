@@ -391,8 +391,14 @@ for (const target of mysqlBanks) {
     ];
     const libraries = [];
     for (const [name] of crowds) libraries.push(await connect(name, target));
-    await Promise.all(libraries.map((library, i) => passCrowd(t, target, library, crowds[i])));
+    await allEnded(libraries.map((library, i) => passCrowd(t, target, library, crowds[i])));
   });
+}
+
+/** A call that outlives its test makes Prisma open a new pool, which keeps the process alive. */
+async function allEnded(calls: Promise<unknown>[]): Promise<void> {
+  await Promise.allSettled(calls);
+  await Promise.all(calls);
 }
 
 /** The crowd keeps the pool full until its first call has passed. */
@@ -404,7 +410,7 @@ async function passCrowd(t: TestContext, target: Target, library: Library, [labe
   const lock = (tx: object) => lockIn(tx, name, { wait: 1000, takeOverThrough });
   const call = () =>
     form === 'transaction()' ? transaction(beginOf(library), lock, { key: newName() }) : library.transact(lock);
-  await Promise.all(times(3 * POOL_SIZE, () => repeating(call)(name))).catch((cause) => {
+  await allEnded(times(3 * POOL_SIZE, () => repeating(call)(name))).catch((cause) => {
     throw new Error(`a call has failed with ${label}, ${form}`, { cause });
   });
   await assert.rejects(commit());
