@@ -27,16 +27,18 @@ export function postgresJsSettings({ charset }: Target) {
   return { max: POOL_SIZE, onnotice() {}, connection: charset ? { client_encoding: charset } : {} };
 }
 
+/** The driver mariadb would allow only 1 s to connect, which is too short on a busy machine. */
 export function mysqlAddress({ url, charset }: Target) {
   const { hostname, port, username, pathname } = new URL(url);
-  return { host: hostname, port: Number(port), user: username, database: pathname.slice(1), charset };
+  const database = pathname.slice(1);
+  return { host: hostname, port: Number(port), user: username, database, charset, connectTimeout: 60_000 };
 }
 
 export function mysqlSettings(target: Target) {
   return { ...mysqlAddress(target), connectionLimit: POOL_SIZE };
 }
 
-/** By default, this driver allows 1 s to connect and 10 s in the pool's queue, which is too short on a busy machine. */
+/** On a busy machine, a crowd waits longer for a connection than this driver's default of 10 s. */
 export function mariadbSettings(target: Target) {
-  return { ...mysqlSettings(target), connectTimeout: 60_000, acquireTimeout: 120_000 };
+  return { ...mysqlSettings(target), acquireTimeout: 120_000 };
 }
